@@ -259,22 +259,6 @@ public unsafe ref struct Cursor
         return _place == Place.OnEntry && (isDescending ? ClimbBack() : ClimbForward());
     }
 
-    internal long CountTo(scoped ReadOnlySpan<byte> start, scoped ReadOnlySpan<byte> end)
-    {
-        long count = 0;
-        bool isOnEntry = start.IsEmpty ? SeekFirst() : SeekCeiling(start);
-        while (isOnEntry)
-        {
-            NodePage leaf = Leaf;
-            int from = Top.Index;
-            int to = end.IsEmpty ? leaf.Count : _pages.LowerBound(leaf, end, from, out _);
-            count += to - from;
-            isOnEntry = to == leaf.Count && LeaveLeaf(isDescending: false);
-        }
-
-        return count;
-    }
-
     private readonly byte* Neighbour(MappedPages pages, bool isDescending)
     {
         Frame parent = _frames[_depth - 2];

@@ -122,6 +122,9 @@ public sealed class Store : IDisposable
     /// </summary>
     internal TxId? DiscardedTxId { get; }
 
+    /// <summary>What readers have counted. It must not outlive this object: a reopened file can repeat an id.</summary>
+    internal SubtreeCounts SubtreeCounts { get; } = new();
+
     /// <summary>
     /// Whether the last process that could write the file may have crashed, or had a write fail. Opening has then
     /// dropped the file's cached pages. Always true for an existing file outside Linux or without extended attributes,

@@ -170,14 +170,17 @@ public readonly struct TreeReader
     /// <param name="prefix">The prefix; empty for all keys.</param>
     public KeyRange PrefixDescending(ReadOnlySpan<byte> prefix) => new(OpenCursor(), prefix, isDescending: true);
 
-    /// <summary>Counts the keys of a range. Takes time in proportion to its leaves, not to its keys.</summary>
+    /// <summary>
+    /// Counts the keys of a range. The first count reads its leaves. The store remembers the counts of branches, so
+    /// later ones read only the leaves near the two ends, and those of branches that have changed.
+    /// </summary>
     /// <param name="start">First key of the range; empty to begin with the first there is.</param>
     /// <param name="end">First key after the range; empty to go to the end.</param>
-    /// <exception cref="StoreDamagedException">A page of the range is corrupt.</exception>
+    /// <exception cref="StoreDamagedException">A page that it reads is corrupt.</exception>
     public long CountRange(scoped ReadOnlySpan<byte> start, scoped ReadOnlySpan<byte> end)
     {
-        using Cursor cursor = OpenCursor();
-        return cursor.CountTo(start, end);
+        ThrowIfEnded();
+        return new RangeCount(Pages, _transaction.Store.SubtreeCounts).Count(_root, start, end);
     }
 
     /// <summary>Opens a tree that is nested in this one.</summary>

@@ -255,8 +255,8 @@ public sealed partial class TreeWriter
     /// <exception cref="StoreDamagedException">A page of the range is corrupt.</exception>
     public long CountRange(scoped ReadOnlySpan<byte> start, scoped ReadOnlySpan<byte> end)
     {
-        using Cursor cursor = OpenCursor();
-        return cursor.CountTo(start, end);
+        ThrowIfTransactionEnded();
+        return new RangeCount(Pages, known: null).Count(Root, start, end);
     }
 
     /// <summary>

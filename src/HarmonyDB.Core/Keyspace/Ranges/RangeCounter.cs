@@ -5,9 +5,9 @@ namespace HarmonyDB.Keyspace;
 
 /// <summary>Counts the keys of a range at a revision, exactly.</summary>
 /// <remarks>
-/// The tree keeps no counts in its branches, so a count visits every leaf of the range. A count at a given revision
-/// never changes, though. An instance remembers recent ones, and counts only the keys that a client has paged past
-/// since. It is safe for use from any thread, because its entries are immutable.
+/// A count at a past revision has to undo the later events, or walk the keys. It never changes, though. An instance
+/// remembers recent ones, and counts only the keys that a client has paged past since. It is safe for use from any
+/// thread, because its entries are immutable.
 /// </remarks>
 internal sealed class RangeCounter
 {
