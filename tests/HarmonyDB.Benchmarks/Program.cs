@@ -3,6 +3,7 @@ using HarmonyDB.Benchmarks;
 using HarmonyDB.Benchmarks.Adapters;
 using HarmonyDB.Benchmarks.Archive;
 using HarmonyDB.Benchmarks.Bursts;
+using HarmonyDB.Benchmarks.Calls;
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Collections;
@@ -72,6 +73,12 @@ const string Usage = """
                 typed collections against PostgreSQL and Redis (Debian's postgresql and redis-server)
                 --seconds N (2) per measurement  --rounds N (9)  --keys N (1000000) items of the long queue
                 --only update,queue,counter,bulk,contention,depth  --dir DIR (temporary)  --check
+      calls     each call of the collections, the cache and streams, against SQLite and PostgreSQL (postgresql)
+                --sizes N,... (1000,100000,1000000)  --callers N,... (1,32)
+                --ways embedded,connected,three (embedded,connected)  --only CALL,... names or their beginnings
+                --milliseconds N (150) per measurement  --rounds N (3)  --warm-up N (4) seconds at most for each call
+                --seconds N (10) that slow calls may add to a cell  --peer sql|none (sql)
+                --dir DIR (temporary)  --check
       commits   transactions with events and actors with rules, against Marten on PostgreSQL with two standbys
                 --only transfers,tags,rule,connected,hot,callers,zipf,ten,adoption  --events N (1000000) to adopt
                 --seconds N (2)  --rounds N (5)  --warm-up N (30) seconds at most  --dir DIR (temporary)  --check
@@ -162,7 +169,7 @@ try
         "--entries", "--peer", "--log-percent", "--round-trip-ms", "--flush-ms", "--rate",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
         "--scale-events", "--streams", "--cgroup", "--join", "--transport", "--tls", "--warm-up", "--hocon",
-        "--rewrite-events", "--against");
+        "--rewrite-events", "--against", "--sizes", "--callers", "--ways", "--milliseconds");
     using var network = new Network(arguments);
     string[] only = arguments.Text("--only", "")
         .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
@@ -254,6 +261,9 @@ try
             StopGracefully();
             return await new CollectionsBenchmark(arguments, only, network, stopping.Token)
                 .RunAsync(args.Contains(Check));
+        case CallsBenchmark.Verb:
+            StopGracefully();
+            return await new CallsBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
         case OrderedQueuesBenchmark.Verb:
             StopGracefully();
             using (var cluster = new ApplicationCluster(

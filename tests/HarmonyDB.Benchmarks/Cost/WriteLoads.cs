@@ -60,7 +60,7 @@ internal sealed class WriteLoads(ActorSystem system, IHarmonyDb database, int me
 
     private WriteLoad Repeat<T>(int callers, T[] targets, Func<T, Task> write) => async (duration, count) =>
     {
-        Calls calls = await Calls.MeasureAsync(() => write(Choose(targets)), duration, callers, count);
+        var calls = await Links.Calls.MeasureAsync(() => write(Choose(targets)), duration, callers, count);
         return (calls.Milliseconds.Length, calls.Milliseconds);
     };
 

@@ -17,7 +17,7 @@ internal static class LeaseFaults
         CallerProcess victim = nodes[fault == "leader" ? 0 : 2];
         await nodes[1].CallAsync("put", Lead);
         await cluster.RunAsync(Task.FromResult);
-        Task<Calls> writes = nodes[1].CallAsync("put", 4 * Lead);
+        Task<Links.Calls> writes = nodes[1].CallAsync("put", 4 * Lead);
         await Task.Delay(Lead);
         switch (fault)
         {

@@ -103,13 +103,14 @@ internal sealed class LeasesBenchmark(Arguments arguments, string[] only, Cancel
     private async Task CompareWritesAsync(LeaseCluster on, LeaseCluster off)
     {
         await CompareAsync("leases-write-100", async nodes =>
-            Calls.Merge(await Task.WhenAll(nodes.Select((node, i) => node.CallAsync("put", _time, (100 + i) / 3)))));
+            Links.Calls.Merge(
+                await Task.WhenAll(nodes.Select((node, i) => node.CallAsync("put", _time, (100 + i) / 3)))));
         await CompareAsync("leases-write-1", nodes => nodes[0].CallAsync("put", _time));
         await CompareAsync("leases-write-follower", nodes => nodes[1].CallAsync("put", _time));
         await CompareAsync("leases-hot-key", async nodes =>
             (await Task.WhenAll(nodes[1].CallAsync("read", _time), nodes[0].CallAsync("hot-key", _time)))[0]);
 
-        Task CompareAsync(string figure, Func<CallerProcess[], Task<Calls>> load) => !Wants(figure)
+        Task CompareAsync(string figure, Func<CallerProcess[], Task<Links.Calls>> load) => !Wants(figure)
             ? Task.CompletedTask
             : _comparison.RunAsync(
                 _figures,
