@@ -66,7 +66,10 @@ public sealed record RangeResult(ResponseHeader Header, IReadOnlyList<KeyValue> 
     /// <summary>For <see cref="PageForm.Packed"/>: the keys, in chunks, in place of <see cref="KeyValues"/>.</summary>
     internal IReadOnlyList<byte[]>? Packed { get; init; }
 
-    /// <summary>The first of the request's <see cref="ReadAhead.Keys"/>; null for one that does not exist.</summary>
+    /// <summary>
+    /// The first of the request's <see cref="ReadAhead.Keys"/>, and after all of them the first targets of its
+    /// <see cref="ReadAhead.Link"/>; null for one that does not exist.
+    /// </summary>
     internal IReadOnlyList<KeyValue?> Ahead { get => field ?? []; init => field = value.Count > 0 ? value : null; }
 }
 

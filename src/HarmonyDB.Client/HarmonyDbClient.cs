@@ -91,6 +91,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IOwnDatabase, IDisposable
         {
             wire.AheadKeys.Add(ahead.Keys.Select(key => ByteString.CopyFrom(key.Span)));
             wire.AheadLimit = ahead.Limit;
+            wire.AheadLink = UnsafeByteOperations.UnsafeWrap(ahead.Link?.Prefix ?? default);
+            wire.AheadLinkOffset = ahead.Link?.KeyOffset ?? 0;
             wire.AheadBytes = Math.Min(ahead.MaxBytes, _etcd.Transport.MaxResponseBytes / 2);
         }
 

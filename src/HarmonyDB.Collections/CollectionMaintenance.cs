@@ -8,20 +8,13 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal sealed class CollectionMaintenance(TransactionRunner runner, StoredCollection stored, CancellationToken token)
 {
-    private const int StepBytes = 256 * 1024;
-    private const int DropStepKeys = 1000;
-
     public async Task BuildAsync(IndexDefinition index, IProgress<long>? progress)
     {
         IndexDescriptor building = index.Descriptor with { State = IndexState.Building, Build = Guid.NewGuid() };
-        Descriptor? registered = await UpdateAsync(descriptor => descriptor switch
-        {
-            null => stored.Initial,
-            { Dropping: true } => throw stored.Mismatch(null, "it is being dropped. Call DropAsync to finish that."),
-            _ when descriptor.FindIndex(index.Name) is not null => descriptor,
-            _ => descriptor.With(building),
-        }).ConfigureAwait(false);
-        Guid build = registered!.FindIndex(index.Name)!.Build;
+        await runner.RunAsync(tx => stored.OpenOrCreateAsync(tx, null, token), token).ConfigureAwait(false);
+        Descriptor? registered = await UpdateAsync(descriptor =>
+            descriptor?.FindIndex(index.Name) is null ? descriptor?.With(building) : descriptor).ConfigureAwait(false);
+        Guid build = registered?.FindIndex(index.Name)!.Build ?? default;
         bool isBuilt = Find(registered, index, build) is { State: IndexState.Ready } or { IsOutdated: true };
         var fill = new IndexFill(stored, index, isBuilt, token);
         UniqueIndexException? duplicate = null;
@@ -74,9 +67,8 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
     public ValueTask<bool> TryIndexAsync(IndexDefinition index, byte[] entryKey) => runner.RunAsync(
         async tx =>
         {
-            Descriptor? descriptor = await stored.ReadAsync(tx, null, token).ConfigureAwait(false);
-            if (descriptor is not { Dropping: false }
-                || descriptor.FindIndex(index.Name) is not { State: not IndexState.Dropping } found)
+            Descriptor? descriptor = await stored.OpenAsync(tx, null, token).ConfigureAwait(false);
+            if (descriptor?.FindIndex(index.Name) is not { State: not IndexState.Dropping } found)
             {
                 return true;
             }
@@ -93,24 +85,85 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
         await UpdateAsync(descriptor => descriptor?.FindIndex(index.Name) is { State: not IndexState.Dropping } found
             ? descriptor.With(found with { State = IndexState.Dropping })
             : descriptor).ConfigureAwait(false);
-        await DeleteAsync(
-            KeyRange.Of(stored.Keys.Index(index.Name)),
-            descriptor => descriptor.FindIndex(index.Name)?.State == IndexState.Dropping,
-            descriptor => descriptor.Without(index.Name)).ConfigureAwait(false);
+        var keys = KeyRange.Of(stored.Keys.Index(index.Name));
+        while (true)
+        {
+            Transaction read = runner.BeginRead();
+            Descriptor? descriptor = await stored.OpenAsync(read, null, token).ConfigureAwait(false);
+            if (descriptor?.FindIndex(index.Name)?.State != IndexState.Dropping)
+            {
+                return;
+            }
+
+            KeyValue marked = (await read.GetAsync(stored.Keys.Definition, token).ConfigureAwait(false))!;
+            var without = new PutRequest(marked.Key, descriptor.Without(index.Name).ToBytes());
+            await DropSweep.TryDeleteAsync(runner.Database, marked, new(keys.Start, keys.End), without, token)
+                .ConfigureAwait(false);
+        }
     }
 
+    /// <summary>Drops the collection in one commit. If it is dropped already, waits until its keys are gone.</summary>
     public async Task DropAsync()
     {
-        await UpdateAsync(current => current is { Dropping: false } ? current with { Dropping = true } : current)
-            .ConfigureAwait(false);
         KeyRange contents = KeyRange.Of(stored.Keys.Prefix).Past(stored.Keys.Definition, descending: false);
-        await DeleteAsync(contents, descriptor => descriptor.Dropping, _ => null).ConfigureAwait(false);
+        while (true)
+        {
+            Transaction read = runner.BeginRead();
+            Descriptor? descriptor = await stored.OpenAsync(read, null, token).ConfigureAwait(false);
+            if (await read.GetAsync(stored.Keys.Definition, token).ConfigureAwait(false) is not { } source)
+            {
+                return;
+            }
+
+            if (descriptor is null)
+            {
+                await stored.SweepAsync(runner.Database, source).WaitAsync(token).ConfigureAwait(false);
+                return;
+            }
+
+            var first = new RangeRequest(contents.Start, contents.End)
+            {
+                Limit = DropSweep.StepKeys,
+                KeysOnly = true,
+                WithoutCount = true,
+            };
+            bool isLarge = (await read.Reader.RangeAsync(first, token).ConfigureAwait(false)).More;
+            if (await TryDropAsync(source, isLarge ? descriptor : null, new(contents.Start, contents.End))
+                .ConfigureAwait(false))
+            {
+                return;
+            }
+        }
+    }
+
+    // A large collection only gets its mark, and a small one is deleted at once.
+    private async Task<bool> TryDropAsync(KeyValue source, Descriptor? large, DeleteRangeRequest contents)
+    {
+        byte[]? mark = large is null ? null : (large with { Dropping = true }).ToBytes();
+
+        // This never runs. It refuses a login that may not delete all that the mark leads to delete.
+        var permission = new TxnRequest { Failure = [contents] };
+        var drop = new TxnRequest
+        {
+            Compares = [TxnCompare.Unchanged(stored.Keys.Definition, source.ModRevision)],
+            Success = mark is null
+                ? [new DeleteRangeRequest(source.Key), contents]
+                : [new PutRequest(source.Key, mark), permission],
+        };
+        TxnResult result = await runner.Database.TxnAsync(drop, token).ConfigureAwait(false);
+        if (result.Succeeded && mark is not null)
+        {
+            // After a failure the leader finishes it, or the next writer.
+            Task sweep = stored.SweepAsync(runner.Database, source with { ModRevision = result.Header.Revision });
+            _ = sweep.ContinueWith(static failed => failed.Exception, TaskScheduler.Default);
+        }
+
+        return result.Succeeded;
     }
 
     private IndexDescriptor Find(Descriptor? descriptor, IndexDefinition index, Guid build)
     {
-        if (descriptor is { Dropping: false }
-            && descriptor.FindIndex(index.Name) is { State: not IndexState.Dropping } found
+        if (descriptor?.FindIndex(index.Name) is { State: not IndexState.Dropping } found
             && (found.State == IndexState.Ready || found.IsOutdated || found.Build == build))
         {
             stored.IndexFor(found, null);
@@ -121,49 +174,10 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
             null, $"the index \"{index.Name}\" is dropped or being dropped. Call DropAsync, and then build it again.");
     }
 
-    private async Task DeleteAsync(
-        KeyRange range, Func<Descriptor, bool> isDropping, Func<Descriptor, Descriptor?> finish)
-    {
-        bool isDone;
-        do
-        {
-            isDone = await runner.RunAsync(StepAsync, token).ConfigureAwait(false);
-        }
-        while (!isDone);
-
-        async ValueTask<bool> StepAsync(Transaction tx)
-        {
-            if (await stored.ReadAsync(tx, null, token).ConfigureAwait(false) is not { } descriptor
-                || !isDropping(descriptor))
-            {
-                return true;
-            }
-
-            var request = new RangeRequest(range.Start, range.End)
-            {
-                Limit = DropStepKeys,
-                KeysOnly = true,
-                WithoutCount = true,
-            };
-            RangeResult keys = await tx.Reader.RangeAsync(request, token).ConfigureAwait(false);
-            foreach (KeyValue key in keys.KeyValues.TakeWhile(_ => tx.Writes.Bytes < StepBytes))
-            {
-                tx.Delete(key.Key.ToArray());
-            }
-
-            if (keys.KeyValues.Count == 0)
-            {
-                tx.Write(stored.Keys.Definition, new BufferedWrite(finish(descriptor)?.ToBytes()));
-            }
-
-            return keys.KeyValues.Count == 0;
-        }
-    }
-
     private ValueTask<Descriptor?> UpdateAsync(Func<Descriptor?, Descriptor?> change) => runner.RunAsync(
         async tx =>
         {
-            Descriptor? before = await stored.ReadAsync(tx, null, token).ConfigureAwait(false);
+            Descriptor? before = await stored.OpenAsync(tx, null, token).ConfigureAwait(false);
             Descriptor? after = change(before);
             if (!ReferenceEquals(before, after))
             {

@@ -159,8 +159,11 @@ public sealed class HarmonyCollections : ICollectionScope
                 nameof(index));
     }
 
-    /// <summary>Deletes a collection with its indexes, in steps. Does nothing if it does not exist.</summary>
-    /// <remarks>Other calls on it fail until this has finished. After an interruption, call this again.</remarks>
+    /// <summary>Drops a collection with its indexes, in one commit. Does nothing if it does not exist.</summary>
+    /// <remarks>
+    /// From then on it reads as empty. More than 1,000 keys are deleted in the background, also if this process ends.
+    /// A write under the same name waits for that, and so does a second call of this method.
+    /// </remarks>
     public Task DropAsync(CollectionDefinition definition, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(definition);

@@ -32,12 +32,21 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
     {
         _writes = Math.Clamp(tx.IsRetry ? _writes / ConflictDivisor : 2 * _writes, 1, _maxWrites);
         List<(KeyValue Entry, byte[][] Keys)> page = await ReadPageAsync(tx, range).ConfigureAwait(false);
+
+        // Few entries have their keys before a first build. Those that writers have just indexed cause a retry.
+        bool readsIndex = isRepair || index.IsUnique || tx.IsRetry;
         var step = new Step(page is [] ? range with { Start = range.End } : range, 0, null);
         foreach ((KeyValue entry, byte[][] keys) in
             page.TakeWhile(_ => tx.Writes.Count < _writes && tx.Writes.Bytes < MaxBytes))
         {
             foreach (byte[] indexKey in keys)
             {
+                if (!readsIndex)
+                {
+                    Add(tx, entry, indexKey);
+                    continue;
+                }
+
                 await tx.ReadAheadAsync(indexKey, page.Skip(step.Entries + 1).SelectMany(next => next.Keys), token)
                     .ConfigureAwait(false);
                 try
@@ -77,7 +86,7 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
     {
         try
         {
-            return stored.IndexKeys(index, entry.Key.Span[stored.Keys.Entries.Length..], entry.Value.Span);
+            return stored.IndexKeys(index, entry.Key.Span[stored.Keys.Entries.Length..], new(entry.Value));
         }
         catch (CollectionDecodeException) when (isRepair)
         {
@@ -92,9 +101,14 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
         if (!await IndexEntries.LeadToAsync([indexKey], tx, key, token).ConfigureAwait(false))
         {
             await stored.ThrowIfTakenAsync(tx, index, indexKey, key, token).ConfigureAwait(false);
-            tx.Reads.Add(entry.Key.ToArray(), entry);
-            tx.Write(indexKey, new BufferedWrite(key, Lease: entry.Lease));
+            Add(tx, entry, indexKey);
         }
+    }
+
+    private void Add(Transaction tx, KeyValue entry, byte[] indexKey)
+    {
+        tx.Reads.Add(entry.Key.ToArray(), entry);
+        tx.Write(indexKey, new BufferedWrite(entry.Key[stored.Keys.Entries.Length..].ToArray(), Lease: entry.Lease));
     }
 
     /// <summary>What one transaction has done.</summary>

@@ -94,8 +94,8 @@ internal sealed class IndexMonitor(TransactionRunner runner, Catalog catalog, In
         bool isCurrent;
         try
         {
-            Descriptor? descriptor = await Stored.ReadAsync(tx, null, default).ConfigureAwait(false);
-            IndexDescriptor? state = descriptor is { Dropping: false } ? descriptor.FindIndex(index.Name) : null;
+            Descriptor? descriptor = await Stored.OpenAsync(tx, null, default).ConfigureAwait(false);
+            IndexDescriptor? state = descriptor?.FindIndex(index.Name);
             isCurrent = state == index.Descriptor
                 ? await new IndexSample(Stored, index, tx).IsIndexedAsync(suspect).ConfigureAwait(false)
                 : state is not { IsOutdated: true };

@@ -61,7 +61,7 @@ internal sealed class IndexSample(StoredCollection stored, IndexDefinition index
     {
         try
         {
-            return stored.IndexKeys(index, KeyOf(entry).Span, entry.Value.Span);
+            return stored.IndexKeys(index, KeyOf(entry).Span, new(entry.Value));
         }
         catch (CollectionException)
         {

@@ -89,6 +89,12 @@ internal sealed class ServedNode : IAsyncDisposable
         }
     }
 
+    public async Task RestartAsync()
+    {
+        await _node.StopAsync();
+        await StartMemberAsync();
+    }
+
     /// <summary>Replaces the member by a new cluster from the backup, at the same addresses.</summary>
     public async Task RestoreAsync()
     {

@@ -14,13 +14,19 @@ internal enum WorkClass
     Jobs = 2,
 }
 
-/// <summary>The part of the collections' key layout that gives a transaction its <see cref="WorkClass"/>.</summary>
+/// <summary>The part of the collections' layout that members know: for a <see cref="WorkClass"/>, and drops.</summary>
 internal static class CollectionLayout
 {
     /// <summary>The prefix of all collections outside of read models.</summary>
     public static ReadOnlySpan<byte> Root => "/harmony/collections/"u8;
 
+    /// <summary>What follows a collection's prefix in the key of its descriptor.</summary>
+    public static ReadOnlySpan<byte> Definition => "definition"u8;
+
     private static ReadOnlySpan<byte> Jobs => "/harmony/collections/harmony.jobs"u8;
+
+    /// <summary>Whether a descriptor is that of a dropped collection. The flag is its last member.</summary>
+    public static bool IsDropped(ReadOnlySpan<byte> descriptor) => descriptor.EndsWith("],\"dropping\":true}"u8);
 
     /// <summary>The class of a transaction that puts and deletes these keys.</summary>
     public static WorkClass ClassOf(IEnumerable<(ReadOnlyMemory<byte> Key, bool IsPut)> writes, bool addsEvents = false)

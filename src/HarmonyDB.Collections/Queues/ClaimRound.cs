@@ -59,8 +59,9 @@ internal sealed class ClaimRound(QueueStore store, WorkerRules? worker = null)
         if (_descriptor is null)
         {
             Transaction read = store.Runner.BeginRead();
-            await store.Stored.OpenAsync(read, null, token).ConfigureAwait(false);
-            _descriptor = await read.GetAsync(store.Keys.Definition, token).ConfigureAwait(false);
+            _descriptor = await store.Stored.OpenAsync(read, null, token).ConfigureAwait(false) is null
+                ? null
+                : await read.GetAsync(store.Keys.Definition, token).ConfigureAwait(false);
         }
 
         long now = store.Now;

@@ -96,7 +96,7 @@ internal sealed class StoredRoster
         CollectionKeys keys = _store.Keys;
         Transaction read = _store.Runner.BeginRead();
         await read.PrefetchAsync([keys.Definition, keys.Workers], token).ConfigureAwait(false);
-        bool exists = await _store.Stored.ReadAsync(read, null, token).ConfigureAwait(false) is { Dropping: false };
+        bool exists = await _store.Stored.OpenAsync(read, null, token).ConfigureAwait(false) is not null;
         KeyValue? descriptor = exists ? await read.GetAsync(keys.Definition, token).ConfigureAwait(false) : null;
         KeyValue? stored = await read.GetAsync(keys.Workers, token).ConfigureAwait(false);
         string[] before = descriptor is null || stored is null

@@ -1,4 +1,5 @@
 using System.Text;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Collections;
 
@@ -11,7 +12,7 @@ internal sealed class CollectionKeys
     public CollectionKeys(string root, string name)
     {
         Prefix = Encoding.UTF8.GetBytes($"{root}{name}/");
-        Definition = [.. Prefix, .. "definition"u8];
+        Definition = [.. Prefix, .. CollectionLayout.Definition];
         Entries = [.. Prefix, .. "e/"u8];
         State = [.. Prefix, .. "state"u8];
     }

@@ -35,6 +35,9 @@ public abstract class IndexDefinition
 
     internal IndexDescriptor Descriptor { get; }
 
+    /// <summary>Whether it is a sorted set's own: its selector never changes, and returns the whole value.</summary>
+    internal bool HoldsScores { get; init; }
+
     /// <summary>Defines an index with any number of values for an entry, such as its tags.</summary>
     /// <remarks>A scan returns an entry once, at the first of its values within the bounds.</remarks>
     /// <param name="dictionary">The dictionary.</param>
@@ -57,12 +60,12 @@ public abstract class IndexDefinition
 
     /// <summary>The encoded values that a stored entry has in the index.</summary>
     /// <exception cref="CollectionException">The entry cannot be decoded, or the selector fails.</exception>
-    internal abstract byte[][] ValuesOf(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+    internal abstract byte[][] ValuesOf(StoredCollection stored, ReadOnlySpan<byte> key, EntryValue value);
 
     /// <summary>Refuses an entry whose index values could not be computed again from its stored bytes.</summary>
     /// <exception cref="CollectionDefinitionException">The selector reads a member that is not stored.</exception>
     /// <exception cref="ArgumentException">It computes a local time.</exception>
-    internal abstract void Check(StoredCollection stored, byte[] key, object entry, byte[] value);
+    internal abstract void Check(StoredCollection stored, byte[] key, object entry, EntryValue value);
 }
 
 /// <summary>A secondary index of a dictionary, ordered by a value that is computed from each entry.</summary>
@@ -109,9 +112,10 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
     internal Func<TValue, IEnumerable<T>?>? SelectMany { get; init; }
 
     // Computed from the stored bytes, so that a later removal finds the same index keys.
-    internal override byte[][] ValuesOf(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    internal override byte[][] ValuesOf(StoredCollection stored, ReadOnlySpan<byte> key, EntryValue value)
     {
-        TValue entry = _hasTimes ? DecodeInstants(stored, key, value) : stored.Decode(_codec, key, value);
+        // The keys of times are instants, which must be the same in every time zone.
+        TValue entry = value.Decode(stored, _codec, key, readsInstants: _hasTimes);
         try
         {
             return SelectMany is not null
@@ -129,7 +133,7 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
         }
     }
 
-    internal override void Check(StoredCollection stored, byte[] key, object entry, byte[] value)
+    internal override void Check(StoredCollection stored, byte[] key, object entry, EntryValue value)
     {
         bool mayLoseMember = _codec is JsonCodec<TValue> { LeavesOutMembers: true };
         if (!(mayLoseMember || _hasTimes) || entry is not TValue given || TrySelect(given) is not { } selected)
@@ -155,8 +159,8 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
     private static byte[][] EncodeAll(IEnumerable<object> selected) =>
         [.. selected.Select(KeyEncoding.Encode).Distinct<byte[]>(ByteOrder.Instance)];
 
-    private static bool IsStoredIn(byte[] value, DateTime time) =>
-        value.AsSpan().IndexOf(JsonSerializer.SerializeToUtf8Bytes(time, ValueCodec.JsonOptions)) >= 0;
+    private static bool IsStoredIn(EntryValue value, DateTime time) =>
+        value.Bytes.Span.IndexOf(JsonSerializer.SerializeToUtf8Bytes(time, ValueCodec.JsonOptions)) >= 0;
 
     private IEnumerable<object> Select(TValue entry) =>
         (SelectMany is null ? [_select(entry)!] : SelectMany(entry) ?? []).OfType<object>();
@@ -172,12 +176,5 @@ public sealed class IndexDefinition<TValue, T> : IndexDefinition
         {
             return null;
         }
-    }
-
-    // The keys of times are instants, which must be the same in every time zone.
-    private TValue DecodeInstants(StoredCollection stored, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
-    {
-        using LocalTimeConverter.InstantScope scope = LocalTimeConverter.ReadInstants();
-        return stored.Decode(_codec, key, value);
     }
 }

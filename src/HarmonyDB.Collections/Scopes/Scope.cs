@@ -82,6 +82,7 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
         ScanStep<T>? next = null;
         T? last = null;
         long count = 0;
+        Func<Transaction, ValueTask<(bool, T)>> step = _ => next!();
         try
         {
             for (int revisions = 1; ; revisions++)
@@ -90,7 +91,7 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
                 {
                     next ??= await scope.RunAsync(tx => open(tx, last, token), token).ConfigureAwait(false);
                     if (count == limit
-                        || await scope.RunAsync(_ => next(), token).ConfigureAwait(false) is not (true, var item))
+                        || await scope.RunAsync(step, token).ConfigureAwait(false) is not (true, var item))
                     {
                         break;
                     }

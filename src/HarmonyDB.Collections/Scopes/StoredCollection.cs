@@ -9,13 +9,18 @@ internal sealed class StoredCollection(
     private readonly Dictionary<IndexDefinition, byte[]> _indexPrefixes =
         indexes.Distinct().ToDictionary(index => index, index => keys.Index(index.Name));
 
+    private readonly Lock _sweeping = new();
     private volatile Parsed? _parsed;
+    private (long Revision, Task Run)? _sweep;
 
     public string Name => definition.Name;
 
     public CollectionKeys Keys => keys;
 
     public bool IsOrdered => definition.Descriptor.IsOrdered;
+
+    /// <summary>Whether its entries can have a time to live.</summary>
+    public bool MayExpire => definition.Descriptor.Kind == CollectionKind.Dictionary;
 
     public WritePolicy Policy => policy;
 
@@ -44,13 +49,23 @@ internal sealed class StoredCollection(
             ? source
             : null;
 
-    /// <summary>Reads and checks the descriptor; null if the collection does not exist.</summary>
+    /// <summary>Reads and checks the descriptor; null if the collection does not exist, or is dropped.</summary>
     /// <param name="transaction">The transaction.</param>
     /// <param name="key">The encoded key that the operation is about, for messages.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     public async ValueTask<Descriptor?> OpenAsync(
-        Transaction transaction, byte[]? key, CancellationToken cancellationToken) =>
-        UnlessDropping(await ReadAsync(transaction, key, cancellationToken).ConfigureAwait(false), key);
+        Transaction transaction, byte[]? key, CancellationToken cancellationToken)
+    {
+        KeyValue? source = await transaction.GetAsync(keys.Definition, cancellationToken).ConfigureAwait(false);
+        Descriptor? stored = Parse(new KeyEntry(source, 0), key);
+        if (stored is { Dropping: true })
+        {
+            transaction.Hide(keys);
+            return null;
+        }
+
+        return stored;
+    }
 
     /// <summary>As <see cref="OpenAsync"/>, in one request with the first page of a cursor.</summary>
     public async ValueTask<Descriptor?> OpenWithAsync(
@@ -58,7 +73,9 @@ internal sealed class StoredCollection(
     {
         transaction.ContendFor(keys.Definition, keys.Lines, LineUse.Wide | LineUse.Reads);
         await cursor.BeginWithAsync([keys.Definition], cancellationToken).ConfigureAwait(false);
-        return await OpenAsync(transaction, null, cancellationToken).ConfigureAwait(false);
+        Descriptor? descriptor = await OpenAsync(transaction, null, cancellationToken).ConfigureAwait(false);
+        cursor.HideIfDropped();
+        return descriptor;
     }
 
     /// <summary>Counts the keys under <see cref="CollectionKeys.Entries"/>, and checks the descriptor.</summary>
@@ -74,11 +91,26 @@ internal sealed class StoredCollection(
         long count =
             await transaction.CountAsync(KeyRange.Of(keys.Entries), token, keys.Definition).ConfigureAwait(false);
         await OpenAsync(transaction, null, token).ConfigureAwait(false);
-        return count;
+        return transaction.Hides(keys.Entries) ? 0 : count;
     }
 
-    /// <summary>As <see cref="OpenAsync"/>, for a descriptor that was read in place.</summary>
-    public Descriptor? Open(in KeyEntry source, byte[] key) => UnlessDropping(Parse(source, key), key);
+    /// <summary>Checks a descriptor that was read without a transaction, and returns whether it says dropped.</summary>
+    public bool IsDropped(in KeyEntry source, byte[]? key) => Parse(source, key) is { Dropping: true };
+
+    /// <summary>Deletes the keys of the dropped collection, once in this process. No caller can cancel that.</summary>
+    public Task SweepAsync(IHarmonyDb database, KeyValue descriptor)
+    {
+        lock (_sweeping)
+        {
+            if (_sweep is not { Run.IsCompleted: false } || _sweep.Value.Revision != descriptor.ModRevision)
+            {
+                Task run = Background.RunAsync(() => DropSweep.FinishAsync(database, descriptor, default));
+                _sweep = (descriptor.ModRevision, run);
+            }
+
+            return _sweep.Value.Run;
+        }
+    }
 
     /// <summary>As <see cref="OpenAsync"/>, but creates the collection if it does not exist.</summary>
     public async ValueTask<Descriptor> OpenOrCreateAsync(
@@ -90,8 +122,19 @@ internal sealed class StoredCollection(
             return stored;
         }
 
-        Descriptor initial = Initial;
         transaction.CommitsAlone = true;
+        if (await transaction.PeekAsync(keys.Definition, cancellationToken).ConfigureAwait(false) is { } dropped)
+        {
+            if (transaction.Reader.Database is { } database)
+            {
+                await SweepAsync(database, dropped).WaitAsync(cancellationToken).ConfigureAwait(false);
+            }
+
+            transaction.IsOutdated = true;
+            throw new RequestTimeoutException($"The transaction began before the drop of \"{Name}\" had ended.");
+        }
+
+        Descriptor initial = Initial;
         transaction.Put(keys.Definition, initial.ToBytes());
         return initial;
     }
@@ -108,14 +151,6 @@ internal sealed class StoredCollection(
         }
 
         return OpenOrCreateAsync(transaction, null, cancellationToken);
-    }
-
-    /// <summary>As <see cref="OpenAsync"/>, but also returns a collection that is being dropped.</summary>
-    public async ValueTask<Descriptor?> ReadAsync(
-        Transaction transaction, byte[]? key, CancellationToken cancellationToken)
-    {
-        KeyValue? source = await transaction.GetAsync(keys.Definition, cancellationToken).ConfigureAwait(false);
-        return Parse(new KeyEntry(source, 0), key);
     }
 
     /// <summary>The program's definition of a stored index, which a write must maintain.</summary>
@@ -227,7 +262,9 @@ internal sealed class StoredCollection(
         }
 
         var stored = Descriptor.Parse(Name, source.Value);
-        Descriptor own = definition.Descriptor;
+
+        // The name of a dropped collection is free for any type.
+        Descriptor own = stored.Dropping ? stored : definition.Descriptor;
         if (stored.Kind != own.Kind || stored.Key != own.Key || stored.Value != own.Value)
         {
             throw Mismatch(
@@ -250,10 +287,6 @@ internal sealed class StoredCollection(
         _parsed = new Parsed(copy, stored);
         return stored;
     }
-
-    private Descriptor? UnlessDropping(Descriptor? stored, byte[]? key) => stored is { Dropping: true }
-        ? throw Mismatch(key, "it is being dropped. If that was interrupted, call DropAsync again.")
-        : stored;
 
     private void ThrowIfDifferent(IndexDefinition own, IndexDescriptor stored, byte[]? key)
     {

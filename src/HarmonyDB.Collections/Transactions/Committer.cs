@@ -78,6 +78,11 @@ internal sealed class Committer(IHarmonyDb database, LineGuards lineGuards)
     /// <remarks>A request with only guards is a linearizable read.</remarks>
     public async ValueTask<bool> ConfirmAsync(Transaction tx, SnapshotReader snapshot, CancellationToken token)
     {
+        if (tx.IsOutdated)
+        {
+            return false;
+        }
+
         tx.HasEndedAsReader = true;
         if (tx.Journal is { } journal && (journal.Reader.Guards.All.Count > 0 || journal.Rules.Count > 0))
         {

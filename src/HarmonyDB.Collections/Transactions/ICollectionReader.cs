@@ -8,6 +8,9 @@ internal interface ICollectionReader
     /// <summary>Whether <see cref="ReadAhead.Keys"/> is probably a better way to read many keys than a get.</summary>
     bool ReadsAhead => false;
 
+    /// <summary>The database, if a transaction on this reader may write to it; otherwise null.</summary>
+    IHarmonyDb? Database => null;
+
     /// <summary>Where the parts of its long reads count.</summary>
     MemoryBudget Memory => Budgets.ReadAhead;
 

@@ -26,6 +26,7 @@ internal sealed class RangeCursor
     private readonly bool _descending;
     private readonly ScanGuards _guards;
     private readonly RangePages _pages;
+    private readonly KeyLink? _link;
     private IReadOnlyList<KeyValue> _page = [];
     private int _next;
 
@@ -38,14 +39,17 @@ internal sealed class RangeCursor
         KeyRange range,
         bool descending = false,
         ScanGuards guards = ScanGuards.RangeAndKeys,
-        KeyDemand? demand = null)
+        KeyDemand? demand = null,
+        KeyLink? link = null,
+        WriteBuffer? writes = null)
     {
         _transaction = transaction;
-        Writes = transaction.Writes.Freeze();
+        Writes = writes ?? transaction.Writes.Freeze();
         _range = range;
         _descending = descending;
-        _guards = transaction.Mode == TransactionMode.Guarded ? guards : ScanGuards.None;
-        _pages = new RangePages(transaction, range, descending, demand ?? KeyDemand.UpTo(null));
+        _link = link;
+        _guards = transaction.Mode == TransactionMode.Guarded && !IsHidden ? guards : ScanGuards.None;
+        _pages = new RangePages(transaction, range, descending, demand ?? KeyDemand.UpTo(null)) { Link = link };
         TakesAll = demand is { TakesAll: true };
         if (_guards != ScanGuards.None)
         {
@@ -62,13 +66,49 @@ internal sealed class RangeCursor
     /// <summary>The stored keys that were read, and not returned yet.</summary>
     public IEnumerable<KeyValue> Following => _page.Skip(_next);
 
-    private bool NeedsPage => _next == _page.Count && _pages.HasMore;
+    /// <summary>Whether stored keys may follow.</summary>
+    public bool HasMore => _next < _page.Count || NeedsPage;
+
+    private bool NeedsPage => _next == _page.Count && _pages.HasMore && !IsHidden;
+
+    private bool IsHidden => _transaction.Hides(_range.Start);
 
     private KeyRange Unconsumed => _last.IsEmpty ? _range : _range.Past(_last.Span, _descending);
 
     /// <summary>Reads the first page in one request with other keys that the transaction is about to read.</summary>
     public ValueTask BeginWithAsync(byte[][] others, CancellationToken cancellationToken) =>
         NeedsPage ? ReadPageAsync(others, cancellationToken) : default;
+
+    /// <summary>Forgets the first page, if the other keys have shown that it belongs to a dropped collection.</summary>
+    public void HideIfDropped() => _page = IsHidden ? [] : _page;
+
+    /// <summary>Finds what the key that was just returned leads to, if that was read with it. It adds no guard.</summary>
+    public bool TryGetTarget(KeyValue returned, out KeyValue? target)
+    {
+        target = null;
+        return _next > 0 && ReferenceEquals(_page[_next - 1], returned) && _pages.TryGetTarget(_next - 1, out target);
+    }
+
+    /// <summary>Reads and guards the stored key that the one just returned leads to; null if it is missing.</summary>
+    public async ValueTask<KeyValue?> FollowAsync(KeyValue returned, byte[] target, CancellationToken token)
+    {
+        if (TryGetTarget(returned, out KeyValue? found))
+        {
+            return _transaction.Guard(target, found);
+        }
+
+        _transaction.ForgetBefore(target);
+        IEnumerable<byte[]> following = _link is null ? [] : Following.Select(TargetOf);
+        await _transaction.ReadAheadAsync(target, following, token, TakesAll).ConfigureAwait(false);
+        return await _transaction.GetStoredAsync(target, token).ConfigureAwait(false);
+    }
+
+    /// <summary>The same object, unless the transaction has written that key since the scan began.</summary>
+    public KeyValue? Current(KeyValue found) =>
+        _transaction.Writes.Count > 0 && found.Key.ToArray() is var key && _transaction.Writes.Find(key) is { } write
+        && !ReferenceEquals(write, Writes.Find(key))
+            ? write.View(key)
+            : found;
 
     /// <summary>Returns the next key; null at the end.</summary>
     public ValueTask<KeyValue?> NextAsync(CancellationToken cancellationToken) =>
@@ -128,6 +168,8 @@ internal sealed class RangeCursor
         _page = await _pages.ReadAsync(others, cancellationToken).ConfigureAwait(false);
         _next = 0;
     }
+
+    private byte[] TargetOf(KeyValue source) => [.. _link!.Prefix.Span, .. _link.RestOf(source).Span];
 
     private bool Precedes(ReadOnlySpan<byte> key, ReadOnlySpan<byte> other) =>
         _descending ? key.SequenceCompareTo(other) > 0 : key.SequenceCompareTo(other) < 0;

@@ -28,17 +28,22 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
 
     private KeyRange _unread = range;
     private int _limit = Math.Clamp(demand.MaxKeys, 1, FirstPageKeys);
-    private long _aheadLimit = demand.TakesAll ? Math.Min(demand.MaxKeys, MaxPageKeys) : 0;
+    private long _aheadLimit = Math.Min(demand.FirstKeys, MaxPageKeys);
     private int _largest;
     private long _keysRead;
     private long _bytesRead;
     private Task<RangeResult?>? _started;
+    private IReadOnlyList<KeyValue?> _ahead = [];
+    private int _firstTarget;
 
     // The budget that is held for the caller's page, and for the page that is being fetched.
     private long _keptBytes;
 
     /// <summary>Whether another page may have keys.</summary>
     public bool HasMore { get; private set; } = !range.IsEmpty;
+
+    /// <summary>What the keys lead to; null if the caller follows none.</summary>
+    public KeyLink? Link { get; init; }
 
     private int WantedBytes => demand.TakesAll
         ? PartSizer.MaxRangeBytes
@@ -48,9 +53,13 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
     public async ValueTask<IReadOnlyList<KeyValue>> ReadAsync(byte[][] others, CancellationToken token)
     {
         // A read that was started early and has failed is repeated, so the caller gets the failure of its own time.
-        RangeResult? result = _started is null ? null : await _started.ConfigureAwait(false);
+        RangeResult? early = _started is null ? null : await _started.ConfigureAwait(false);
         _started = null;
-        result ??= await transaction.ReadRangeAsync(NextRequest(), others, token).ConfigureAwait(false);
+        RangeResult result;
+        (result, _firstTarget) = early is null
+            ? await transaction.ReadRangeAsync(NextRequest(), others, token).ConfigureAwait(false)
+            : (early, 0);
+        _ahead = result.Ahead;
         long bytes = Measure(result.KeyValues);
         HasMore = result.More;
         if (HasMore)
@@ -67,12 +76,25 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
         return result.KeyValues;
     }
 
+    /// <summary>Finds what a key of the last page leads to, if the database has read that ahead.</summary>
+    public bool TryGetTarget(int position, out KeyValue? target)
+    {
+        bool isRead = _firstTarget + position < _ahead.Count;
+        target = isRead ? _ahead[_firstTarget + position] : null;
+        return isRead;
+    }
+
     private RangeRequest NextRequest() => new(_unread.Start, _unread.End)
     {
         Limit = _limit,
         WithoutCount = true,
         SortOrder = descending ? RangeSortOrder.Descend : RangeSortOrder.None,
-        Ahead = new ReadAhead([], (int)_aheadLimit, WantedBytes) { EntryBytes = _largest, Form = transaction.PageForm },
+        Ahead = new ReadAhead([], (int)_aheadLimit, WantedBytes)
+        {
+            EntryBytes = _largest,
+            Form = transaction.PageForm,
+            Link = Link,
+        },
     };
 
     private long Measure(IReadOnlyList<KeyValue> page)
@@ -84,6 +106,11 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
             int size = page[i].Key.Length + page[i].Value.Length;
             _largest = Math.Max(_largest, size);
             bytes += size;
+        }
+
+        for (int i = _firstTarget; i < _ahead.Count; i++)
+        {
+            bytes += ReadAhead.KeyOverheadBytes + (_ahead[i] is { } found ? found.Key.Length + found.Value.Length : 0);
         }
 
         _keysRead += page.Count;
@@ -125,6 +152,9 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
 /// <param name="TakesAll">Whether it is certain to take that many, if there are.</param>
 internal readonly record struct KeyDemand(int MaxKeys, bool TakesAll)
 {
+    /// <summary>How many it will probably take at least; 0 if that is unknown.</summary>
+    public int FirstKeys { get; init; } = TakesAll || MaxKeys < int.MaxValue ? MaxKeys : 0;
+
     /// <summary>The whole range.</summary>
     public static KeyDemand All => new(int.MaxValue, TakesAll: true);
 

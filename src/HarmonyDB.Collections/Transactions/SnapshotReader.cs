@@ -10,6 +10,8 @@ internal class SnapshotReader(IHarmonyDb database, ReadConsistency consistency =
     private bool? _hasReadAhead;
     private int _smallLoneKeys;
 
+    public IHarmonyDb Database => database;
+
     /// <summary>The revision; 0 before the first read, unless it was given.</summary>
     public long Revision { get; set; }
 

@@ -43,6 +43,12 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     private DateTimeOffset? _now;
     private DateTimeOffset _latest;
 
+    // The collections whose descriptor says that they are dropped.
+    private List<CollectionKeys>? _dropped;
+
+    // During a rehearsal: the keys that it has asked for.
+    private List<byte[]>? _rehearsed;
+
     // The journal whose state was fixed before the body began.
     private JournalChanges? _pinned;
 
@@ -94,6 +100,9 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Whether the snapshot may lack completed writes, so that all that matters needs a guard.</summary>
     public bool MayBeStale { get; init; }
 
+    /// <summary>Whether it has waited for a drop to end, so that it must run again on a newer snapshot.</summary>
+    public bool IsOutdated { get; set; }
+
     /// <summary>The waiting lines of what it has read and written.</summary>
     public TouchedLines Lines { get; } = new();
 
@@ -139,9 +148,17 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         Writes.Find(key) is { } write ? new(write.View(key)) : GetStoredAsync(key, cancellationToken);
 
     /// <summary>Reads a key as it was before the transaction.</summary>
-    public async ValueTask<KeyValue?> GetStoredAsync(byte[] key, CancellationToken cancellationToken)
+    public async ValueTask<KeyValue?> GetStoredAsync(byte[] key, CancellationToken cancellationToken) =>
+        Guard(key, await PeekStoredAsync(key, cancellationToken).ConfigureAwait(false));
+
+    /// <summary>Makes the commit depend on the stored version of a key, and returns that; null if it is missing.</summary>
+    public KeyValue? Guard(byte[] key, KeyValue? found)
     {
-        KeyValue? found = await PeekStoredAsync(key, cancellationToken).ConfigureAwait(false);
+        if (Hides(key))
+        {
+            return null;
+        }
+
         if (mode == TransactionMode.Guarded)
         {
             Reads.Add(key, found);
@@ -157,6 +174,12 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>As <see cref="GetStoredAsync"/>, without a guard.</summary>
     public async ValueTask<KeyValue?> PeekStoredAsync(byte[] key, CancellationToken cancellationToken)
     {
+        if (Hides(key))
+        {
+            _rehearsed?.Add(key);
+            return null;
+        }
+
         if (Reads.TryGet(key, out KeyValue? found) || _fetched.TryGetValue(key, out found)
             || _fetchedRange?.Contains(key) == true)
         {
@@ -171,6 +194,52 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
 
         await FetchAsync([key], cancellationToken).ConfigureAwait(false);
         return _fetched[key];
+    }
+
+    /// <summary>Lets the keys of a dropped collection count as missing. The guard of its descriptor covers that.</summary>
+    public void Hide(CollectionKeys dropped)
+    {
+        if (!Hides(dropped.Entries))
+        {
+            (_dropped ??= []).Add(dropped);
+        }
+    }
+
+    /// <summary>Whether a stored key, or a range that begins with it, counts as missing.</summary>
+    public bool Hides(byte[] key) =>
+        (_rehearsed is not null && !key.AsSpan().EndsWith(CollectionLayout.Definition))
+        || (_dropped is not null && IsDropped(key));
+
+    /// <summary>
+    /// Runs code as if all collections were empty, and then reads the keys that it has asked for. The code must discard
+    /// its writes. A later run needs a request only for keys that depend on stored values.
+    /// </summary>
+    public async ValueTask RehearseAsync(Func<ValueTask> code, CancellationToken token)
+    {
+        List<byte[]> asked = _rehearsed = [];
+        try
+        {
+            await code().ConfigureAwait(false);
+        }
+        finally
+        {
+            _rehearsed = null;
+        }
+
+        await ReadAllAsync([.. asked.Distinct(ByteOrder.Instance)], token).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads keys for the calls that follow, in as few requests as the memory for that allows.</summary>
+    public async ValueTask ReadAllAsync(List<byte[]> keys, CancellationToken token)
+    {
+        long limit = _totalFetchedBytes + MaxFetchedBytes;
+        for (int i = 0; i < keys.Count && _totalFetchedBytes < limit; i++)
+        {
+            if (!Knows(keys[i]))
+            {
+                await ReadAheadAsync(keys[i], keys.Skip(i + 1).Where(key => !Knows(key)), token).ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>Reads the keys that are not known yet in one request, for the calls that follow.</summary>
@@ -221,12 +290,14 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         RangeResult page = await reader
             .RangeAsync(new(all.Start, all.End) { Limit = limit, WithoutCount = true }, cancellationToken)
             .ConfigureAwait(false);
-        Remember([.. page.KeyValues.Select(found => found.Key.ToArray())], [.. page.KeyValues]);
+        Remember([.. page.KeyValues.Select(found => found.Key.ToArray())], page.KeyValues, page.KeyValues.Count);
         _fetchedRange = page.More ? all with { End = page.KeyValues[^1].Key.ToArray() } : all;
     }
 
     /// <summary>Reads a range without a guard, and in the same request perhaps keys that are not known yet.</summary>
-    public async ValueTask<RangeResult> ReadRangeAsync(RangeRequest request, byte[][] others, CancellationToken token)
+    /// <returns>The result, and where the targets of the request's link begin in what it has read ahead.</returns>
+    public async ValueTask<(RangeResult Page, int FirstTarget)> ReadRangeAsync(
+        RangeRequest request, byte[][] others, CancellationToken token)
     {
         IReadOnlyList<byte[]> unknown = Unknown(others);
         if (unknown.Count > 0)
@@ -238,10 +309,21 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         RangeResult result = await reader.RangeAsync(request, token).ConfigureAwait(false);
         if (result.Ahead.Count > 0)
         {
-            Remember(unknown, [.. result.Ahead]);
+            Remember(unknown, result.Ahead, Math.Min(unknown.Count, result.Ahead.Count));
         }
 
-        return result;
+        return (result, unknown.Count);
+    }
+
+    /// <summary>Reads the first or last key of a range in one request with others, for the calls that follow.</summary>
+    public async ValueTask PrefetchEndAsync(KeyRange range, bool isLast, byte[][] others, CancellationToken token)
+    {
+        if (reader.ReadsAhead && Unknown(others).Count > 0
+            && await new RangePages(this, range, isLast, new(1, TakesAll: true)).ReadAsync(others, token)
+                .ConfigureAwait(false) is [var end])
+        {
+            Remember([end.Key.ToArray()], [end], 1);
+        }
     }
 
     /// <summary>Counts the keys of a range. The same request may read others, for the calls that follow.</summary>
@@ -252,10 +334,10 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
             return 0;
         }
 
-        if (Writes.FirstIn(range, descending: false) is null)
+        if (Writes.FirstIn(range, descending: false) is null && !Hides(range.Start))
         {
             var request = new RangeRequest(range.Start, range.End) { CountOnly = true };
-            long stored = (await ReadRangeAsync(request, others, cancellationToken).ConfigureAwait(false)).Count;
+            long stored = (await ReadRangeAsync(request, others, cancellationToken).ConfigureAwait(false)).Page.Count;
             if (mode != TransactionMode.Guarded || stored >= ReadSet.MaxGuards)
             {
                 Reads.IsOverLimit |= mode == TransactionMode.Guarded;
@@ -370,7 +452,10 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     }
 
     /// <summary>Whether the stored version of a key is known without a read.</summary>
-    public bool Knows(byte[] key) => _fetched.ContainsKey(key) || Reads.TryGet(key, out _);
+    public bool Knows(byte[] key) => _fetched.ContainsKey(key) || Reads.TryGet(key, out _) || Hides(key);
+
+    private bool IsDropped(byte[] key) => _dropped!.Exists(
+        dropped => key.AsSpan().StartsWith(dropped.Prefix) && !key.AsSpan().SequenceEqual(dropped.Definition));
 
     private IReadOnlyList<byte[]> Unknown(ReadOnlySpan<byte[]> keys)
     {
@@ -387,12 +472,12 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     }
 
     private async ValueTask FetchAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken) =>
-        Remember(keys, await reader.GetAsync(keys, cancellationToken).ConfigureAwait(false));
+        Remember(keys, await reader.GetAsync(keys, cancellationToken).ConfigureAwait(false), keys.Count);
 
     private async ValueTask FetchAheadAsync(byte[] key, ReadAhead following, CancellationToken cancellationToken)
     {
         KeyValue?[] found = await reader.GetAheadAsync(key, following, cancellationToken).ConfigureAwait(false);
-        Remember([key, .. following.Keys.Take(found.Length - 1).Select(other => other.ToArray())], found);
+        Remember([key, .. following.Keys.Take(found.Length - 1).Select(other => other.ToArray())], found, found.Length);
     }
 
     private void ForgetFetched()
@@ -403,7 +488,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         _fetchedRange = null;
     }
 
-    private void Remember(IReadOnlyList<byte[]> keys, KeyValue?[] found)
+    private void Remember(IReadOnlyList<byte[]> keys, IReadOnlyList<KeyValue?> found, int count)
     {
         if (_fetchedBytes > MaxFetchedBytes || (_fetchedBytes > MinFetchedBytes && IsShortOfMemory))
         {
@@ -411,7 +496,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         }
 
         long before = _fetchedBytes;
-        for (int i = 0; i < found.Length; i++)
+        for (int i = 0; i < count; i++)
         {
             _fetched[keys[i]] = found[i];
             int bytes = KeyOverheadBytes + keys[i].Length + (found[i]?.Value.Length ?? 0);

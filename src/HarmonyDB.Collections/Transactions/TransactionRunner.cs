@@ -242,7 +242,8 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
 
     // A stale read is no conflict, so it never ends the transaction.
     private bool IsOver(Transaction lost, AttemptOutcome outcome, AttemptPlan plan) =>
-        outcome != AttemptOutcome.Deferred && !lost.MayBeStale && TimeLeft(TimeoutStart(plan)) == TimeSpan.Zero;
+        outcome != AttemptOutcome.Deferred && !lost.MayBeStale && !lost.IsOutdated
+        && TimeLeft(TimeoutStart(plan)) == TimeSpan.Zero;
 
     private void EndAlone(QueuedCall call, Transaction tx, AttemptOutcome outcome, AttemptPlan plan)
     {

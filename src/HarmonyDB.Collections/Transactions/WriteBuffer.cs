@@ -52,16 +52,22 @@ internal sealed class WriteBuffer
     public void Save() => (_undo ??= []).Clear();
 
     /// <summary>Discards the writes since the savepoint.</summary>
-    public void Rollback()
+    public void Rollback() => RollbackTo(0);
+
+    /// <summary>Marks the present state for <see cref="RollbackTo"/>, and keeps the savepoint.</summary>
+    public int Mark() => (_undo ??= []).Count;
+
+    /// <summary>Discards the writes since a mark. No savepoint may have been set in between.</summary>
+    public void RollbackTo(int mark)
     {
         List<(byte[] Key, BufferedWrite? Previous)> undo =
             _undo ?? throw new InvalidOperationException("No savepoint was set.");
-        for (int i = undo.Count - 1; i >= 0; i--)
+        for (int i = undo.Count - 1; i >= mark; i--)
         {
             Replace(undo[i].Key, undo[i].Previous);
         }
 
-        undo.Clear();
+        undo.RemoveRange(mark, undo.Count - mark);
     }
 
     /// <summary>The keys and bytes that are written with each time to live; null if nothing expires.</summary>

@@ -28,6 +28,12 @@ public readonly record struct Bounds<T>
     /// <summary>Whether it asks for the entries that have no value in an index.</summary>
     internal bool IsNull { get; init; }
 
+    /// <summary>Whether it selects one key, or one value of an index.</summary>
+    internal bool IsOneValue { get; init; }
+
+    /// <summary>Whether it continues no earlier page or scan.</summary>
+    internal bool IsFirstPage => Last is null && string.IsNullOrEmpty(Continuation);
+
     private byte[]? Start { get; init; }
 
     private byte[]? End { get; init; }
@@ -99,7 +105,8 @@ public static class Bounds
     public static Bounds<T> Through<T>(T key) => default(Bounds<T>).Through(key);
 
     /// <summary>The keys equal to one. In an index, several entries may have it.</summary>
-    public static Bounds<T> Only<T>(T key) => From(key).Through(key) with { IsNull = key is null };
+    public static Bounds<T> Only<T>(T key) =>
+        Bounds<T>.Of(KeyEncoding.Encode(key)) with { IsNull = key is null, IsOneValue = true };
 
     /// <summary>The strings that start with a text, compared ordinally.</summary>
     public static Bounds<string> StartingWith(string prefix)

@@ -14,18 +14,18 @@ internal sealed class BulkLoad(
     private long _written;
 
     /// <summary>Returns the number of entries. No write is in flight when it ends, also by an exception.</summary>
-    public async Task<long> RunAsync(IAsyncEnumerable<(byte[] Key, byte[] Value)> entries, CancellationToken token)
+    public async Task<long> RunAsync(IAsyncEnumerable<EntryChange> entries, CancellationToken token)
     {
         Task previous = Task.CompletedTask;
         Task last = previous;
-        List<(byte[] Key, byte[] Value)> batch = [];
+        List<EntryChange> batch = [];
         long bytes = 0;
         try
         {
-            await foreach ((byte[] key, byte[] value) in entries.WithCancellation(token).ConfigureAwait(false))
+            await foreach (EntryChange entry in entries.WithCancellation(token).ConfigureAwait(false))
             {
-                batch.Add((key, value));
-                bytes += key.Length + value.Length;
+                batch.Add(entry);
+                bytes += entry.Key.Length + entry.Write.Value!.Length;
                 if (batch.Count >= _batchEntries || bytes >= MaxBatchBytes)
                 {
                     await previous.ConfigureAwait(false);
@@ -46,7 +46,7 @@ internal sealed class BulkLoad(
         return _written;
     }
 
-    private async Task WriteAsync(List<(byte[] Key, byte[] Value)> batch, Task previous, CancellationToken token)
+    private async Task WriteAsync(List<EntryChange> batch, Task previous, CancellationToken token)
     {
         try
         {
@@ -89,7 +89,7 @@ internal sealed class BulkLoad(
 
     private async ValueTask<bool> FillAsync(
         Transaction tx,
-        List<(byte[] Key, byte[] Value)> batch,
+        List<EntryChange> batch,
         bool isBlind,
         Task previous,
         CancellationToken token)
@@ -107,7 +107,7 @@ internal sealed class BulkLoad(
                 areNew &= await tx.PeekStoredAsync(key, token).ConfigureAwait(false) is null;
             }
 
-            await stored.MergeAsync(tx, batch[i].Key, new(batch[i].Value), codec, token).ConfigureAwait(false);
+            await stored.MergeAsync(tx, batch[i], codec, token).ConfigureAwait(false);
         }
 
         await previous.ConfigureAwait(false);

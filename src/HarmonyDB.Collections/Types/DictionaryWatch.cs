@@ -33,6 +33,7 @@ internal static class DictionaryWatch
         }
 
         var reader = new WatchReader(scope.Database);
+        bool isDropped = false;
         await foreach (ScannedEntry entry in InitialAsync().ConfigureAwait(false))
         {
             yield return Put(entry, reader.Revision) with { IsInitial = true };
@@ -41,6 +42,13 @@ internal static class DictionaryWatch
         KeyRange range = bounds.Under(stored.Keys.Entries);
         await foreach (WatchEvent change in reader.ChangesAsync(range, token).ConfigureAwait(false))
         {
+            // Until the first put, only entries are deleted that the watch has not reported.
+            isDropped &= change.Type != WatchEventType.Put;
+            if (isDropped)
+            {
+                continue;
+            }
+
             ReadOnlyMemory<byte> key = change.KeyValue.Key[stored.Keys.Entries.Length..];
             yield return change.Type == WatchEventType.Put
                 ? Put(new ScannedEntry(key, key, change.KeyValue.Value), change.Revision)
@@ -54,6 +62,7 @@ internal static class DictionaryWatch
             KeyDemand? demand = changesOnly ? KeyDemand.UpTo(0) : null;
             ScanStep<ScannedEntry> next =
                 await stored.OpenScanAsync(tx, null, bounds, token, demand).ConfigureAwait(false);
+            isDropped = tx.Hides(stored.Keys.Entries);
             while (!changesOnly && await next().ConfigureAwait(false) is (true, var entry))
             {
                 yield return entry;

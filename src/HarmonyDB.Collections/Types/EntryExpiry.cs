@@ -52,6 +52,11 @@ internal static class EntryExpiry
     {
         CollectionKeys keys = stored.Keys;
         long count = await stored.CountAsync(tx, token).ConfigureAwait(false);
+        if (!stored.MayExpire)
+        {
+            return count;
+        }
+
         var deadlines =
             new RangeCursor(tx, KeyRange.Of(keys.Deadlines), guards: ScanGuards.None, demand: KeyDemand.All);
         while (await deadlines.NextAsync(token).ConfigureAwait(false) is { } deadline)

@@ -7,7 +7,11 @@ namespace HarmonyDB.Collections;
 /// <param name="Key">The encoded key.</param>
 /// <param name="Value">The encoded value.</param>
 internal readonly record struct ScannedEntry(
-    ReadOnlyMemory<byte> Position, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value);
+    ReadOnlyMemory<byte> Position, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
+{
+    /// <summary>The <see cref="EntryValue"/> that an index has decoded, or a score in place of the value.</summary>
+    public object? Decoded { get; init; }
+}
 
 /// <summary>Scans the entries of dictionaries and sets, in the order of their keys or of an index.</summary>
 internal static class EntryScans
@@ -27,7 +31,10 @@ internal static class EntryScans
         CancellationToken token,
         KeyDemand? demand = null)
     {
-        demand ??= KeyDemand.UpTo(bounds.Limit);
+        // Whoever asks for one value of an index usually takes all its entries.
+        demand ??= index is not null && bounds is { IsOneValue: true, Limit: null }
+            ? KeyDemand.UpTo(null) with { FirstKeys = RangePages.MaxPageKeys }
+            : KeyDemand.UpTo(bounds.Limit);
         bounds = bounds.Resumed(stored.OrderOf(index));
 
         // The entries without a value are not in the index.
@@ -37,7 +44,8 @@ internal static class EntryScans
 
         // An index entry is deleted only together with a change of its entry, which is guarded.
         ScanGuards guards = usesIndex ? ScanGuards.Range : ScanGuards.RangeAndKeys;
-        var cursor = new RangeCursor(tx, range, bounds.Descending, guards, demand);
+        KeyLink? link = usesIndex && !IndexScan.ReadsScores(tx, index!) ? new(stored.Keys.Entries) : null;
+        var cursor = new RangeCursor(tx, range, bounds.Descending, guards, demand, link);
         Descriptor? descriptor = demand.Value.MaxKeys == 0
             ? await stored.OpenAsync(tx, null, token).ConfigureAwait(false)
             : await stored.OpenWithAsync(tx, cursor, token).ConfigureAwait(false);
@@ -50,10 +58,11 @@ internal static class EntryScans
             && !await stored.IsCurrentAsync(tx, built, index!, token).ConfigureAwait(false))
         {
             List<ScannedEntry> matches = await stored.SearchAsync(tx, index!, bounds, token).ConfigureAwait(false);
-            return stored.ScanMatches(tx, cursor, index!, bounds, new(matches));
+            return stored.ScanMatches(cursor, index!, bounds, new(matches));
         }
 
-        return stored.ScanIndex(tx, cursor, index!, prefix, bounds, token);
+        KeyRange allPages = bounds.IsFirstPage ? range : bounds.AllPages().Under(prefix);
+        return new IndexScan(stored, tx, cursor, index!, allPages, bounds.Descending, token).NextAsync;
     }
 
     /// <summary>Reads one page, and looks one entry further to know whether another follows.</summary>
@@ -115,8 +124,8 @@ internal static class EntryScans
             {
                 ReadOnlyMemory<byte> key = next.Key[prefixBytes..];
                 if ((next.Lease == 0 || !await HasExpiredAsync(next).ConfigureAwait(false))
-                    && Current(tx, cursor, next) is { } entry
-                    && index?.ValuesOf(stored, key.Span, entry.Value.Span) is null or [])
+                    && cursor.Current(next) is { } entry
+                    && index?.ValuesOf(stored, key.Span, new(entry.Value)) is null or [])
                 {
                     return (true, new ScannedEntry(key, key, entry.Value));
                 }
@@ -134,7 +143,6 @@ internal static class EntryScans
 
     private static ScanStep<ScannedEntry> ScanMatches<T>(
         this StoredCollection stored,
-        Transaction tx,
         RangeCursor cursor,
         IndexDefinition index,
         Bounds<T> bounds,
@@ -146,8 +154,8 @@ internal static class EntryScans
             while (matches.TryDequeue(out ScannedEntry match))
             {
                 var found = new KeyValue(stored.Keys.Entry(match.Key.Span), match.Value, 0, 0, 0, 0);
-                if (Current(tx, cursor, found) is { } entry && (ReferenceEquals(entry, found)
-                    || stored.IndexKeys(index, match.Key.Span, entry.Value.Span).Any(allPages.Contains)))
+                if (cursor.Current(found) is { } entry && (ReferenceEquals(entry, found)
+                    || stored.IndexKeys(index, match.Key.Span, new(entry.Value)).Any(allPages.Contains)))
                 {
                     return new((true, match with { Value = entry.Value }));
                 }
@@ -156,86 +164,4 @@ internal static class EntryScans
             return default;
         };
     }
-
-    private static ScanStep<ScannedEntry> ScanIndex<T>(
-        this StoredCollection stored,
-        Transaction tx,
-        RangeCursor cursor,
-        IndexDefinition index,
-        byte[] prefix,
-        Bounds<T> bounds,
-        CancellationToken token)
-    {
-        KeyRange allPages = bounds.AllPages().Under(prefix);
-        return async () =>
-        {
-            while (await cursor.NextAsync(token).ConfigureAwait(false) is { } hint)
-            {
-                if (await FollowAsync(hint).ConfigureAwait(false) is not { } found
-                    || Current(tx, cursor, found) is not { } entry)
-                {
-                    continue;
-                }
-
-                byte[][] keys = stored.IndexKeys(index, hint.Value.Span, found.Value.Span);
-                bool isChanged = !ReferenceEquals(entry, found);
-                if (keys.Has(hint.Key.Span))
-                {
-                    if (!keys.Any(allPages.Past(hint.Key.Span, !bounds.Descending).Contains) && (!isChanged
-                        || stored.IndexKeys(index, hint.Value.Span, entry.Value.Span).Any(allPages.Contains)))
-                    {
-                        return (true, new ScannedEntry(hint.Key[prefix.Length..], hint.Value, entry.Value));
-                    }
-                }
-                else if (!isChanged && !await keys.LeadToAsync(tx, hint.Value, token).ConfigureAwait(false))
-                {
-                    throw stored.ReportUnindexed(index, hint.Value);
-                }
-            }
-
-            return default;
-        };
-
-        // The entry as it was when the scan began.
-        async ValueTask<KeyValue?> FollowAsync(KeyValue hint)
-        {
-            byte[] key = stored.Keys.Entry(hint.Value.Span);
-            if (cursor.Writes.Find(key) is { } write)
-            {
-                return write.View(key);
-            }
-
-            IEnumerable<ReadOnlyMemory<byte>> following = cursor.Following.Select(other => other.Value);
-            tx.ForgetBefore(key);
-            await tx.ReadAheadAsync(key, following.Select(k => stored.Keys.Entry(k.Span)), token, cursor.TakesAll)
-                .ConfigureAwait(false);
-            return await tx.GetStoredAsync(key, token).ConfigureAwait(false) is { } entry
-                && !await stored.Keys.HasExpiredAsync(tx, entry, following, token).ConfigureAwait(false)
-                    ? entry
-                    : null;
-        }
-    }
-
-    // The scan may have left out earlier entries, so it cannot go on.
-    private static CollectionDefinitionException ReportUnindexed(
-        this StoredCollection stored, IndexDefinition index, ReadOnlyMemory<byte> key)
-    {
-        if (stored.MonitorOf?.Invoke(index) is not { } monitor)
-        {
-            return stored.Mismatch(
-                key.ToArray(),
-                $"the index \"{index.Name}\" has this entry under another value than its selector returns now. Pass "
-                + "the index to HarmonyCollections, which rebuilds it. For a read model, raise the version.");
-        }
-
-        monitor.NoteUnindexed(key);
-        return stored.Outdated(index, "this search has just found that out");
-    }
-
-    // The same object, unless the transaction has written the entry since the scan began.
-    private static KeyValue? Current(Transaction tx, RangeCursor cursor, KeyValue entry) =>
-        tx.Writes.Count > 0 && entry.Key.ToArray() is var key && tx.Writes.Find(key) is { } write
-        && !ReferenceEquals(write, cursor.Writes.Find(key))
-            ? write.View(key)
-            : entry;
 }

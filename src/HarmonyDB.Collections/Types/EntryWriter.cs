@@ -5,10 +5,11 @@ namespace HarmonyDB.Collections;
 /// <summary>Writes the entries of dictionaries and sets together with their index entries.</summary>
 internal static class EntryWriter
 {
-    /// <summary>Puts an entry, or deletes it if the write has no value. A failure changes no entry.</summary>
+    /// <summary>Puts or deletes an entry. A failure changes no entry.</summary>
     public static async ValueTask WriteAsync(
-        this StoredCollection stored, Transaction tx, byte[] key, BufferedWrite write, CancellationToken token)
+        this StoredCollection stored, Transaction tx, EntryChange change, CancellationToken token)
     {
+        (byte[] key, BufferedWrite write, _) = change;
         byte[] entryKey = stored.Keys.Entry(key);
         Descriptor descriptor = await stored.OpenOrCreateAsync(tx, key, token).ConfigureAwait(false);
         List<(byte[] Key, BufferedWrite Write)> writes = [(entryKey, write)];
@@ -16,7 +17,9 @@ internal static class EntryWriter
         {
             if (state.State != IndexState.Dropping)
             {
-                await stored.IndexAsync(tx, state, key, writes, token).ConfigureAwait(false);
+                KeyValue? old = await tx.GetAsync(entryKey, token).ConfigureAwait(false);
+                change = change.Replacing(old);
+                await stored.IndexAsync(tx, state, change, old?.Lease, writes, token).ConfigureAwait(false);
             }
         }
 
@@ -33,9 +36,10 @@ internal static class EntryWriter
             if (isOutdated || state is null or { State: IndexState.Dropping })
             {
                 byte[][] before = await tx.GetAsync(entryKey, token).ConfigureAwait(false) is { } old
-                    ? await stored.FormerKeysAsync(tx, index, old, token).ConfigureAwait(false)
+                    ? await stored.FormerKeysAsync(tx, index, key, change.Replacing(old).Old!, token)
+                        .ConfigureAwait(false)
                     : [];
-                byte[][] added = [.. stored.IndexKeys(index, key, write.Value).Where(value => !before.Has(value))];
+                byte[][] added = [.. stored.IndexKeys(index, key, change.Value!).Where(value => !before.Has(value))];
                 if (added.Length > 0)
                 {
                     await stored.ThrowIfDuplicateAsync(tx, index, isOutdated, added, key, token).ConfigureAwait(false);
@@ -92,14 +96,10 @@ internal static class EntryWriter
 
     /// <summary>Puts an entry, and keeps the members of the stored value that this program's type lacks.</summary>
     public static async ValueTask MergeAsync(
-        this StoredCollection stored,
-        Transaction tx,
-        byte[] key,
-        BufferedWrite put,
-        IMergingCodec? codec,
-        CancellationToken token)
+        this StoredCollection stored, Transaction tx, EntryChange change, IMergingCodec? codec, CancellationToken token)
     {
-        if (codec is { HasMembers: true })
+        (byte[] key, BufferedWrite put, _) = change;
+        if (codec is { HasMembers: true } && put.Value is not null)
         {
             // Without unknown members there is no guard, so writers that do not read do not conflict.
             // A stale value needs one all the same, since a completed write may have added members.
@@ -107,30 +107,31 @@ internal static class EntryWriter
             await tx.PrefetchAsync([stored.Keys.Definition, entryKey], token).ConfigureAwait(false);
             ValueTask<KeyValue?> read = tx.MayBeStale ? tx.GetAsync(entryKey, token) : tx.PeekAsync(entryKey, token);
             if (await read.ConfigureAwait(false) is { } old
-                && codec.KeepUnknownMembers(old.Value.Span, put.Value!) is var merged && merged != put.Value
+                && codec.KeepUnknownMembers(old.Value.Span, put.Value) is var merged && merged != put.Value
                 && await stored.GetAsync(tx, key, token).ConfigureAwait(false) is not null)
             {
-                put = put with { Value = merged };
+                change = change with { Write = put with { Value = merged }, Value = new(merged) };
             }
         }
 
-        await stored.WriteAsync(tx, key, put, token).ConfigureAwait(false);
+        await stored.WriteAsync(tx, change, token).ConfigureAwait(false);
     }
 
-    // Adds the changes of one index to the writes, of which the first is the entry's.
+    // Adds the changes of one index to the writes.
     private static async ValueTask IndexAsync(
         this StoredCollection stored,
         Transaction tx,
         IndexDescriptor state,
-        byte[] key,
+        EntryChange change,
+        long? oldLease,
         List<(byte[] Key, BufferedWrite Write)> writes,
         CancellationToken token)
     {
-        (byte[] entryKey, BufferedWrite write) = writes[0];
+        (byte[] key, BufferedWrite write, EntryValue? value) = change;
         IndexDefinition index = stored.IndexFor(state, key);
-        KeyValue? old = await tx.GetAsync(entryKey, token).ConfigureAwait(false);
-        byte[][] before = old is null ? [] : await stored.FormerKeysAsync(tx, index, old, token).ConfigureAwait(false);
-        byte[][] after = write.Value is null ? [] : stored.IndexKeys(index, key, write.Value);
+        byte[][] before =
+            change.Old is { } old ? await stored.FormerKeysAsync(tx, index, key, old, token).ConfigureAwait(false) : [];
+        byte[][] after = value is null ? [] : stored.IndexKeys(index, key, value);
         foreach (byte[] indexKey in before)
         {
             // A unique value may be another entry's: during a build, after an expiry, or by another selector.
@@ -142,7 +143,7 @@ internal static class EntryWriter
         }
 
         // During a build an entry is indexed even if nothing changes, so the build need not compete for hot ones.
-        bool isCurrent = state.State == IndexState.Ready && old?.Lease == write.Lease && write.TimeToLive is null;
+        bool isCurrent = state.State == IndexState.Ready && oldLease == write.Lease && write.TimeToLive is null;
         foreach (byte[] indexKey in after)
         {
             if (!(isCurrent && before.Has(indexKey)))

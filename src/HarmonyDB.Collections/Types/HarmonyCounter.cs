@@ -46,6 +46,7 @@ public sealed class HarmonyCounter
                 new RangeCursor(tx, KeyRange.Of(keys.Entries), guards: ScanGuards.Range, demand: KeyDemand.All);
             await deltas.BeginWithAsync([keys.Definition, keys.State], cancellationToken).ConfigureAwait(false);
             long sum = _stored.NumberOf(await _stored.GetStateAsync(tx, cancellationToken).ConfigureAwait(false));
+            deltas.HideIfDropped();
             while (await deltas.NextAsync(cancellationToken).ConfigureAwait(false) is { } delta)
             {
                 sum += _stored.DeltaOf(delta);

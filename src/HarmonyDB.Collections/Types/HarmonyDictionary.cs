@@ -69,7 +69,7 @@ public sealed class HarmonyDictionary<TKey, TValue>
         return _scope.ReadAsync<IReadOnlyDictionary<TKey, TValue>>(
             async tx =>
             {
-                Dictionary<TKey, TValue> found = [];
+                Dictionary<TKey, TValue> found = new(wanted.Length);
                 if (entryKeys.Length > 0)
                 {
                     await tx.ReadAheadAsync(_stored.Keys.Definition, entryKeys, cancellationToken)
@@ -110,6 +110,18 @@ public sealed class HarmonyDictionary<TKey, TValue>
     public async ValueTask SetAsync(
         TKey key, TValue value, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default) =>
         await PutAsync(key, value, timeToLive, mustExist: null, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Adds or replaces entries in their order, all or none, with the round trips of one.</summary>
+    /// <param name="entries">The entries. For more than fit a transaction, use <c>LoadAsync</c>.</param>
+    /// <param name="timeToLive">That of each entry, as for <see cref="SetAsync"/>.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="UniqueIndexException">Two entries would have the same value in a unique index.</exception>
+    /// <exception cref="TransactionTooLargeException">They do not fit one transaction.</exception>
+    public async ValueTask SetManyAsync(
+        IEnumerable<KeyValuePair<TKey, TValue>> entries,
+        TimeSpan? timeToLive = null,
+        CancellationToken cancellationToken = default) =>
+        await PutManyAsync(entries, timeToLive, mustExist: null, cancellationToken).ConfigureAwait(false);
 
     /// <summary>Adds an entry unless its key exists, and returns whether it did.</summary>
     /// <inheritdoc cref="SetAsync" path="/param"/>
@@ -209,9 +221,17 @@ public sealed class HarmonyDictionary<TKey, TValue>
 
     /// <summary>Removes an entry, and returns whether it existed.</summary>
     public ValueTask<bool> RemoveAsync(TKey key, CancellationToken cancellationToken = default) =>
-        WriteAsync(KeyEncoding.EncodeGiven(key), new BufferedWrite(null), mustExist: true, cancellationToken);
+        IsOneAsync(WriteAsync([EntryChange.Delete(KeyEncoding.EncodeGiven(key))], mustExist: true, cancellationToken));
 
-    /// <summary>Counts the entries. No count is stored, so the time grows with the dictionary.</summary>
+    /// <summary>Removes entries, all or none, and returns how many existed.</summary>
+    /// <exception cref="TransactionTooLargeException">They do not fit one transaction.</exception>
+    public ValueTask<int> RemoveManyAsync(IEnumerable<TKey> keys, CancellationToken cancellationToken = default) =>
+        WriteAsync(
+            [.. Batch(keys).Select(key => EntryChange.Delete(KeyEncoding.EncodeGiven(key)))],
+            mustExist: true,
+            cancellationToken);
+
+    /// <summary>Counts the entries, without reading them. The time grows with those that can expire.</summary>
     public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
         _scope.ReadAsync(tx => _stored.CountLiveAsync(tx, cancellationToken), cancellationToken);
 
@@ -251,8 +271,26 @@ public sealed class HarmonyDictionary<TKey, TValue>
         _scope.ReadAsync(
             tx => _stored.ReadPageAsync(tx, Own(by), bounds, Decode, cancellationToken), cancellationToken);
 
-    internal KeyValuePair<TKey, TValue> Decode(ScannedEntry entry) =>
-        new(_stored.DecodeKey<TKey>(entry.Key.Span), _stored.Decode(_codec, entry.Key.Span, entry.Value.Span));
+    internal KeyValuePair<TKey, TValue> Decode(ScannedEntry entry) => new(
+        _stored.DecodeKey<TKey>(entry.Key.Span),
+        entry.Decoded switch
+        {
+            null => _stored.Decode(_codec, entry.Key.Span, entry.Value.Span),
+            EntryValue value => value.Decode(_stored, _codec, entry.Key.Span),
+            var score => (TValue)score,
+        });
+
+    /// <summary>Puts entries, unless each exists or is missing, and returns how many it has put.</summary>
+    internal async ValueTask<int> PutManyAsync(
+        IEnumerable<KeyValuePair<TKey, TValue>> entries, TimeSpan? timeToLive, bool? mustExist, CancellationToken token)
+    {
+        ThrowIfInvalid(timeToLive);
+
+        // All are encoded before the first wait, since the caller may go on changing them.
+        Task<EntryChange>[] puts = [.. Batch(entries).Select(entry =>
+            EncodeAsync(_stored.EncodeNewKey(entry.Key), entry.Value, timeToLive, token).AsTask())];
+        return await WriteAsync(await Task.WhenAll(puts).ConfigureAwait(false), mustExist, token).ConfigureAwait(false);
+    }
 
     internal CollectionScan<KeyValuePair<TKey, TValue>> Scan<T>(
         IndexDefinition? index, Bounds<T> bounds, CancellationToken cancellationToken) =>
@@ -277,10 +315,22 @@ public sealed class HarmonyDictionary<TKey, TValue>
             // The first entry is another one each time, so all callers wait in one line.
             tx.ContendFor(_stored.Keys.State, _stored.Keys.Lines, LineUse.Updates);
             KeyValuePair<TKey, TValue> entry = Decode(first);
-            await _stored.WriteAsync(tx, first.Key.ToArray(), new BufferedWrite(null), token).ConfigureAwait(false);
+            EntryChange delete = EntryChange.Delete(first.Key.ToArray()) with { Old = first.Decoded as EntryValue };
+            await _stored.WriteAsync(tx, delete, token).ConfigureAwait(false);
             return entry;
         },
         token);
+
+    private static async ValueTask<bool> IsOneAsync(ValueTask<int> count) => await count.ConfigureAwait(false) == 1;
+
+    // It stops an endless sequence.
+    private static List<T> Batch<T>(IEnumerable<T> items, [CallerArgumentExpression(nameof(items))] string name = "")
+    {
+        ArgumentNullException.ThrowIfNull(items, name);
+        List<T> batch = [.. items.Take(Transaction.MaxGuardedWrites + 1)];
+        return batch.Count <= Transaction.MaxGuardedWrites ? batch : throw new TransactionTooLargeException(
+            $"The call has more than {Transaction.MaxGuardedWrites} keys, which no transaction can write.");
+    }
 
     private void ThrowIfInvalid(TimeSpan? timeToLive)
     {
@@ -295,25 +345,26 @@ public sealed class HarmonyDictionary<TKey, TValue>
         }
     }
 
-    private async ValueTask<byte[]> EncodeAsync(byte[] key, TValue value, CancellationToken token)
+    private async ValueTask<EntryChange> EncodeAsync(
+        byte[] key, TValue value, TimeSpan? timeToLive, CancellationToken token)
     {
         object entry = value ?? throw new ArgumentNullException(nameof(value));
         byte[] encoded = await _stored.Policy.EncodeAsync(_codec, value, token).ConfigureAwait(false);
+        var put = new EntryChange(key, new BufferedWrite(encoded, timeToLive), new EntryValue(encoded));
         for (int i = 0; i < _stored.Indexes.Count; i++)
         {
-            _stored.Indexes[i].Check(_stored, key, entry, encoded);
+            _stored.Indexes[i].Check(_stored, key, entry, put.Value!);
         }
 
-        return encoded;
+        return put;
     }
 
-    private async IAsyncEnumerable<(byte[] Key, byte[] Value)> EncodeAllAsync(
+    private async IAsyncEnumerable<EntryChange> EncodeAllAsync(
         IAsyncEnumerable<KeyValuePair<TKey, TValue>> entries, [EnumeratorCancellation] CancellationToken token)
     {
         await foreach ((TKey key, TValue value) in entries.WithCancellation(token).ConfigureAwait(false))
         {
-            byte[] encoded = _stored.EncodeNewKey(key);
-            yield return (encoded, await EncodeAsync(encoded, value, token).ConfigureAwait(false));
+            yield return await EncodeAsync(_stored.EncodeNewKey(key), value, null, token).ConfigureAwait(false);
         }
     }
 
@@ -321,30 +372,12 @@ public sealed class HarmonyDictionary<TKey, TValue>
         TKey key, TValue value, TimeSpan? timeToLive, bool? mustExist, CancellationToken token)
     {
         ThrowIfInvalid(timeToLive);
-        byte[] encoded = _stored.EncodeNewKey(key);
-        var put = new BufferedWrite(await EncodeAsync(encoded, value, token).ConfigureAwait(false), timeToLive);
-        return await WriteAsync(encoded, put, mustExist, token).ConfigureAwait(false);
+        EntryChange put = await EncodeAsync(_stored.EncodeNewKey(key), value, timeToLive, token).ConfigureAwait(false);
+        return await WriteAsync([put], mustExist, token).ConfigureAwait(false) == 1;
     }
 
-    private ValueTask<bool> WriteAsync(byte[] encoded, BufferedWrite write, bool? mustExist, CancellationToken token)
-    {
-        return _scope.RunAsync(
-            async tx =>
-            {
-                tx.ThrowIfReadOnly();
-                tx.Admission?.ValueBytes += write.Value?.Length ?? 0;
-                if (mustExist is not null
-                    && mustExist != (await _stored.GetAsync(tx, encoded, token).ConfigureAwait(false) is not null))
-                {
-                    return false;
-                }
-
-                IMergingCodec? merging = write.Value is null ? null : _codec as IMergingCodec;
-                await _stored.MergeAsync(tx, encoded, write, merging, token).ConfigureAwait(false);
-                return true;
-            },
-            token);
-    }
+    private ValueTask<int> WriteAsync(EntryChange[] changes, bool? mustExist, CancellationToken token) =>
+        _scope.RunAsync(tx => _stored.ChangeAsync(tx, changes, mustExist, _codec as IMergingCodec, token), token);
 
     private ValueTask<(bool Found, TValue Value)> ChangeAsync(
         TKey key, Func<TKey, TValue>? add, Func<TValue, TValue>? update, TimeSpan? timeToLive, CancellationToken token)
@@ -363,20 +396,23 @@ public sealed class HarmonyDictionary<TKey, TValue>
                 return default;
             }
 
-            TValue value = old is null ? add!(key) : _stored.Decode(_codec, encoded, old.Value.Span);
+            EntryValue? before = old is null ? null : new(old.Value);
+            TValue value = before is null ? add!(key)
+                : update is null ? before.Decode(_stored, _codec, encoded)
+                : before.Take(_stored, _codec, encoded);
             if (old is null)
             {
                 ThrowIfInvalid(timeToLive);
-                var put = new BufferedWrite(await EncodeAsync(encoded, value, token).ConfigureAwait(false), timeToLive);
-                await _stored.WriteAsync(tx, encoded, put, token).ConfigureAwait(false);
+                EntryChange put = await EncodeAsync(encoded, value, timeToLive, token).ConfigureAwait(false);
+                await _stored.WriteAsync(tx, put, token).ConfigureAwait(false);
             }
             else if (update is not null)
             {
                 value = update(value);
-                byte[] updated = await EncodeAsync(encoded, value, token).ConfigureAwait(false);
+                EntryChange put = await EncodeAsync(encoded, value, null, token).ConfigureAwait(false);
                 BufferedWrite kept = tx.Writes.Find(old.Key.ToArray()) ?? new(null, Lease: old.Lease);
-                BufferedWrite put = kept with { Value = updated, KeepsDeadline = true };
-                await _stored.MergeAsync(tx, encoded, put, _codec as IMergingCodec, token).ConfigureAwait(false);
+                put = put with { Write = kept with { Value = put.Write.Value, KeepsDeadline = true }, Old = before };
+                await _stored.MergeAsync(tx, put, _codec as IMergingCodec, token).ConfigureAwait(false);
             }
 
             return (true, value);

@@ -167,6 +167,9 @@ public sealed class HarmonyList<T>
 
         async ValueTask<(bool, T)> TakeInAsync(Transaction tx)
         {
+            CollectionKeys keys = _stored.Keys;
+            await tx.PrefetchEndAsync(KeyRange.Of(keys.Entries), atEnd, [keys.Definition, keys.State], token)
+                .ConfigureAwait(false);
             (long start, long end) = await EndsAsync(tx, token).ConfigureAwait(false);
             if (start == end)
             {

@@ -31,6 +31,20 @@ public sealed class HarmonySet<T>
     public ValueTask<bool> AddAsync(T member, CancellationToken cancellationToken = default) =>
         _members.TryAddAsync(member, [], null, cancellationToken);
 
+    /// <summary>Adds members, all or none, with the round trips of one. Returns how many are new.</summary>
+    /// <inheritdoc cref="HarmonyDictionary{TKey, TValue}.RemoveManyAsync" path="/exception"/>
+    public ValueTask<int> AddManyAsync(IEnumerable<T> members, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(members);
+        return _members.PutManyAsync(
+            members.Select(member => KeyValuePair.Create<T, byte[]>(member, [])), null, false, cancellationToken);
+    }
+
+    /// <summary>Removes members, all or none, and returns how many existed.</summary>
+    /// <inheritdoc cref="HarmonyDictionary{TKey, TValue}.RemoveManyAsync" path="/exception"/>
+    public ValueTask<int> RemoveManyAsync(IEnumerable<T> members, CancellationToken cancellationToken = default) =>
+        _members.RemoveManyAsync(members, cancellationToken);
+
     /// <summary>Removes a member, and returns whether it existed.</summary>
     public ValueTask<bool> RemoveAsync(T member, CancellationToken cancellationToken = default) =>
         _members.RemoveAsync(member, cancellationToken);
@@ -39,7 +53,7 @@ public sealed class HarmonySet<T>
     public ValueTask<bool> ContainsAsync(T member, CancellationToken cancellationToken = default) =>
         _members.ContainsKeyAsync(member, cancellationToken);
 
-    /// <summary>Counts the members. No count is stored, so the time grows with the set.</summary>
+    /// <summary>Counts the members, without reading them.</summary>
     public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
         _members.CountAsync(cancellationToken);
 
@@ -60,54 +74,30 @@ public sealed class HarmonySet<T>
 
     /// <summary>Reads the members of this set or another, in order and at one revision.</summary>
     public IAsyncEnumerable<T> UnionAsync(SetDefinition<T> other, CancellationToken cancellationToken = default) =>
-        Merge(other, (inThis, inOther) => inThis || inOther, cancellationToken);
+        Combine(other, SetScans.OpenUnionAsync, cancellationToken);
 
     /// <summary>Reads the members of both this set and another, in order and at one revision.</summary>
+    /// <remarks>The time grows with the smaller set.</remarks>
     public IAsyncEnumerable<T> IntersectAsync(SetDefinition<T> other, CancellationToken cancellationToken = default) =>
-        Merge(other, (inThis, inOther) => inThis && inOther, cancellationToken);
+        Combine(other, SetScans.OpenIntersectionAsync, cancellationToken);
 
     /// <summary>Reads the members of this set that another lacks, in order and at one revision.</summary>
+    /// <remarks>The time grows with this set.</remarks>
     public IAsyncEnumerable<T> ExceptAsync(SetDefinition<T> other, CancellationToken cancellationToken = default) =>
-        Merge(other, (inThis, inOther) => inThis && !inOther, cancellationToken);
+        Combine(other, SetScans.OpenDifferenceAsync, cancellationToken);
 
     private T Decode(ScannedEntry entry) => _stored.DecodeKey<T>(entry.Key.Span);
 
-    private CollectionScan<T> Merge(
-        SetDefinition<T> other, Func<bool, bool, bool> keeps, CancellationToken cancellationToken)
+    private CollectionScan<T> Combine(SetDefinition<T> other, SetScans.Opener open, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(other);
         return _scope.ScanAsync<ScannedEntry, T>(OpenAsync, Decode, null, cancellationToken);
 
-        async ValueTask<ScanStep<ScannedEntry>> OpenAsync(Transaction tx, ScannedEntry? last, CancellationToken token)
+        ValueTask<ScanStep<ScannedEntry>> OpenAsync(Transaction tx, ScannedEntry? last, CancellationToken token)
         {
             StoredCollection second = _scope.Catalog.Of(other);
             (tx.Reader as MirroredReader)?.SecondCollection = second.Keys.Prefix;
-            Bounds<T> rest = default(Bounds<T>).Past(last);
-            var nextLeft = await _stored.OpenScanAsync(tx, null, rest, token).ConfigureAwait(false);
-            var nextRight = await second.OpenScanAsync(tx, null, rest, token).ConfigureAwait(false);
-            (bool Found, ScannedEntry Item) left = default;
-            (bool Found, ScannedEntry Item) right = default;
-            int order = 0;
-            return async () =>
-            {
-                while (true)
-                {
-                    left = order <= 0 ? await nextLeft().ConfigureAwait(false) : left;
-                    right = order >= 0 ? await nextRight().ConfigureAwait(false) : right;
-                    if ((!left.Found && !(right.Found && keeps(false, true))) || (!right.Found && !keeps(true, false)))
-                    {
-                        return default;
-                    }
-
-                    order = !left.Found ? 1
-                        : !right.Found ? -1
-                        : left.Item.Key.Span.SequenceCompareTo(right.Item.Key.Span);
-                    if (keeps(order <= 0, order >= 0))
-                    {
-                        return order <= 0 ? left : right;
-                    }
-                }
-            };
+            return open(tx, _stored, second, last, token);
         }
     }
 }

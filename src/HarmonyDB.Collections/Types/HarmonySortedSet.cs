@@ -15,7 +15,10 @@ public sealed class SortedSetDefinition<T> : CollectionDefinition<HarmonySortedS
     public SortedSetDefinition(string name)
         : base(name, new(CollectionKind.SortedSet, KeyType.NameOf(typeof(T)), ValueCodec.JsonName))
     {
-        _byScore = new IndexDefinition<double, double>(this, _codec, "score", score => score, unique: false);
+        _byScore = new IndexDefinition<double, double>(this, _codec, "score", score => score, unique: false)
+        {
+            HoldsScores = true,
+        };
     }
 
     internal override IEnumerable<IndexDefinition> OwnIndexes => [_byScore];
@@ -49,9 +52,22 @@ public sealed class HarmonySortedSet<T>
 
     /// <summary>Adds a member or changes its score, which must be finite.</summary>
     public ValueTask SetAsync(T member, double score, CancellationToken cancellationToken = default) =>
-        double.IsFinite(score)
-            ? _scores.SetAsync(member, score, null, cancellationToken)
-            : throw new ArgumentOutOfRangeException(nameof(score), score, "A score must be finite.");
+        _scores.SetAsync(member, Finite(score), null, cancellationToken);
+
+    /// <summary>Adds members or changes their scores, all or none.</summary>
+    /// <inheritdoc cref="HarmonyDictionary{TKey, TValue}.RemoveManyAsync" path="/exception"/>
+    public ValueTask SetManyAsync(
+        IEnumerable<KeyValuePair<T, double>> scores, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(scores);
+        return _scores.SetManyAsync(
+            scores.Select(entry => KeyValuePair.Create(entry.Key, Finite(entry.Value))), null, cancellationToken);
+    }
+
+    /// <summary>Removes members, all or none, and returns how many existed.</summary>
+    /// <inheritdoc cref="HarmonyDictionary{TKey, TValue}.RemoveManyAsync" path="/exception"/>
+    public ValueTask<int> RemoveManyAsync(IEnumerable<T> members, CancellationToken cancellationToken = default) =>
+        _scores.RemoveManyAsync(members, cancellationToken);
 
     /// <summary>Removes a member, and returns whether it existed.</summary>
     public ValueTask<bool> RemoveAsync(T member, CancellationToken cancellationToken = default) =>
@@ -61,7 +77,7 @@ public sealed class HarmonySortedSet<T>
     public async ValueTask<double?> ScoreAsync(T member, CancellationToken cancellationToken = default) =>
         await _scores.TryGetAsync(member, cancellationToken).ConfigureAwait(false) is (true, var score) ? score : null;
 
-    /// <summary>Counts the members. No count is stored, so the time grows with the set.</summary>
+    /// <summary>Counts the members, without reading them.</summary>
     public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
         _scores.CountAsync(cancellationToken);
 
@@ -75,7 +91,7 @@ public sealed class HarmonySortedSet<T>
         Bounds<double> scores = default, CancellationToken cancellationToken = default) =>
         _scores.FindPageAsync(_byScore, scores, cancellationToken);
 
-    /// <summary>Counts the members before one, in time that grows with the result; null if it is not one.</summary>
+    /// <summary>Counts the members before one, without reading them; null if it is not one.</summary>
     /// <param name="member">The member.</param>
     /// <param name="descending">Whether the highest score has rank 0.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
@@ -90,7 +106,7 @@ public sealed class HarmonySortedSet<T>
                     return null;
                 }
 
-                byte[] position = _stored.IndexKeys(_byScore, key, entry.Value.Span)[0];
+                byte[] position = _stored.IndexKeys(_byScore, key, new(entry.Value))[0];
                 KeyRange before = KeyRange.Of(_stored.Keys.Index(_byScore.Name)).Past(position, !descending);
                 return await tx.CountAsync(before, cancellationToken).ConfigureAwait(false);
             },
@@ -103,4 +119,8 @@ public sealed class HarmonySortedSet<T>
     public ValueTask<KeyValuePair<T, double>?> PopAsync(
         bool highest = false, CancellationToken cancellationToken = default) =>
         _scores.PopAsync(_byScore, highest, cancellationToken);
+
+    private static double Finite(double score) => double.IsFinite(score)
+        ? score
+        : throw new ArgumentOutOfRangeException(nameof(score), score, "A score must be finite.");
 }

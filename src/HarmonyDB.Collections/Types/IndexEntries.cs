@@ -13,13 +13,14 @@ internal static class IndexEntries
 
     /// <summary>The database keys that an entry has in an index.</summary>
     public static byte[][] IndexKeys(
-        this StoredCollection stored, IndexDefinition index, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+        this StoredCollection stored, IndexDefinition index, ReadOnlySpan<byte> key, EntryValue value)
     {
         byte[] prefix = stored.PrefixOf(index);
-        byte[][] keys = index.ValuesOf(stored, key, value);
+        byte[][] values = value.ValuesIn(index, stored, key);
+        byte[][] keys = new byte[values.Length][];
         for (int i = 0; i < keys.Length; i++)
         {
-            keys[i] = [.. prefix, .. keys[i], .. index.IsUnique ? [] : key];
+            keys[i] = [.. prefix, .. values[i], .. index.IsUnique ? [] : key];
         }
 
         return keys;
@@ -40,12 +41,16 @@ internal static class IndexEntries
 
     /// <summary>The index keys of a value that is being replaced, even if this program cannot compute them.</summary>
     public static async ValueTask<byte[][]> FormerKeysAsync(
-        this StoredCollection stored, Transaction tx, IndexDefinition index, KeyValue old, CancellationToken token)
+        this StoredCollection stored,
+        Transaction tx,
+        IndexDefinition index,
+        byte[] key,
+        EntryValue old,
+        CancellationToken token)
     {
-        ReadOnlyMemory<byte> key = old.Key[stored.Keys.Entries.Length..];
         try
         {
-            return stored.IndexKeys(index, key.Span, old.Value.Span);
+            return stored.IndexKeys(index, key, old);
         }
         catch (CollectionException)
         {
@@ -54,7 +59,7 @@ internal static class IndexEntries
             var cursor = new RangeCursor(tx, KeyRange.Of(stored.Keys.Index(index.Name)), guards: ScanGuards.None);
             for (int i = 0; i < MaxScannedKeys && await cursor.NextAsync(token).ConfigureAwait(false) is { } next; i++)
             {
-                found.AddRange(next.Value.Span.SequenceEqual(key.Span) ? [next.Key.ToArray()] : []);
+                found.AddRange(next.Value.Span.SequenceEqual(key) ? [next.Key.ToArray()] : []);
             }
 
             return [.. found];
@@ -133,7 +138,8 @@ internal static class IndexEntries
     {
         ReadOnlyMemory<byte> owner = other.Key[stored.Keys.Entries.Length..];
         if (!owner.Span.SequenceEqual(key)
-            && stored.IndexKeys(index, owner.Span, other.Value.Span).FirstOrDefault(k => indexKeys.Has(k)) is { } taken
+            && stored.IndexKeys(index, owner.Span, new(other.Value)).FirstOrDefault(k => indexKeys.Has(k))
+                is { } taken
             && !await stored.Keys.HasExpiredAsync(tx, other, [], token).ConfigureAwait(false))
         {
             // The refusal depends on the owner, whose delete the guard of a range would miss.

@@ -19,7 +19,7 @@ internal sealed class InsertRequests(StoredCollection stored, IMergingCodec? cod
     public bool GuardsRanges { get; set; } = true;
 
     /// <summary>The commit of a batch; null if it needs a transaction, which also reports what is wrong.</summary>
-    public TxnRequest? TryBuild(List<(byte[] Key, byte[] Value)> batch)
+    public TxnRequest? TryBuild(List<EntryChange> batch)
     {
         // A small commit takes turns with other writers.
         if (batch.Count <= CommitRequest.MaxPlainGuards || stored.KnownWithReadyIndexes is not { } definition)
@@ -30,7 +30,7 @@ internal sealed class InsertRequests(StoredCollection stored, IMergingCodec? cod
         // The halves of a batch that was too large are built beside the next batch.
         using Lock.Scope scope = _gate.EnterScope();
         _puts.Clear();
-        batch.ForEach(entry => _puts.Add((stored.Keys.Entry(entry.Key), entry.Value)));
+        batch.ForEach(entry => _puts.Add((stored.Keys.Entry(entry.Key), entry.Write.Value!)));
         bool isRange = GuardsRanges && Ascend(PutsFrom(0));
         if (!TrySort(PutsFrom(0)))
         {
@@ -94,16 +94,16 @@ internal sealed class InsertRequests(StoredCollection stored, IMergingCodec? cod
 
     private Span<(byte[] Key, byte[] Value)> PutsFrom(int first) => CollectionsMarshal.AsSpan(_puts)[first..];
 
-    private bool TryIndex(IndexDefinition index, List<(byte[] Key, byte[] Value)> batch, List<TxnCompare> guards)
+    private bool TryIndex(IndexDefinition index, List<EntryChange> batch, List<TxnCompare> guards)
     {
         int first = _puts.Count;
         try
         {
-            foreach ((byte[] key, byte[] value) in batch)
+            foreach (EntryChange entry in batch)
             {
-                foreach (byte[] indexKey in stored.IndexKeys(index, key, value))
+                foreach (byte[] indexKey in stored.IndexKeys(index, entry.Key, entry.Value!))
                 {
-                    _puts.Add((indexKey, key));
+                    _puts.Add((indexKey, entry.Key));
                 }
             }
         }

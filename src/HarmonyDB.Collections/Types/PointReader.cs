@@ -54,7 +54,11 @@ internal sealed class PointReader<TResult>(
 
     private TResult Read(in KeyEntry descriptor, IInPlaceDatabase database, TimeProvider time, byte[] key)
     {
-        stored.Open(descriptor, key);
+        if (stored.IsDropped(descriptor, key))
+        {
+            return default;
+        }
+
         byte[] prefix = stored.Keys.Entries;
         int length = prefix.Length + key.Length;
         Span<byte> entryKey = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
@@ -87,10 +91,10 @@ internal sealed class PointReader<TResult>(
             return await ReadInTransactionAsync(key, token).ConfigureAwait(false);
         }
 
-        stored.Open(new KeyEntry(result.Ahead[0], 0), key);
+        bool isDropped = stored.IsDropped(new KeyEntry(result.Ahead[0], 0), key);
         bool hasExpired = hasDeadline
             && EntryExpiry.HasExpired(entry!.Lease, new KeyEntry(result.Ahead[1], 0), standalone.Time.GetUtcNow());
-        return entry is null || hasExpired ? default : convert(key, entry.Value.Span);
+        return entry is null || isDropped || hasExpired ? default : convert(key, entry.Value.Span);
     }
 
     private ValueTask<TResult> ReadInTransactionAsync(byte[] key, CancellationToken token) => scope.ReadAsync(

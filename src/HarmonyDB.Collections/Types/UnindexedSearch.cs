@@ -25,7 +25,7 @@ internal static class UnindexedSearch
             }
 
             byte[] key = entry.Key[stored.Keys.Entries.Length..].ToArray();
-            IEnumerable<byte[]> within = stored.IndexKeys(index, key, entry.Value.Span).Where(allPages.Contains);
+            IEnumerable<byte[]> within = stored.IndexKeys(index, key, new(entry.Value)).Where(allPages.Contains);
             byte[]? first = bounds.Descending ? within.Max(ByteOrder.Instance) : within.Min(ByteOrder.Instance);
             if (first is null || !rest.Contains(first)
                 || await stored.Keys.HasExpiredAsync(tx, entry, [], token).ConfigureAwait(false))

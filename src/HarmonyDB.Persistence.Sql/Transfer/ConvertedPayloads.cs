@@ -72,7 +72,7 @@ internal sealed class ConvertedPayloads(Func<ActorSystem> system)
     // Akka.NET's reader keeps the instant of a local time, which must not depend on the zone in which the move runs.
     private object Read(StoredPayload stored)
     {
-        using LocalTimeConverter.InstantScope scope = LocalTimeConverter.ReadInstants();
+        using LocalTimeConverter.ReadScope scope = LocalTimeConverter.Read(instants: true);
         return Codec.Read(stored.SerializerId, stored.SerializerManifest, stored.Bytes);
     }
 

@@ -106,6 +106,8 @@ internal sealed class ReadModelReader(ProjectionTerm term, long maxCacheBytes) :
 
     private sealed class Observed(ReadModelReader owner, ICollectionReader reader) : ICollectionReader
     {
+        public IHarmonyDb? Database => reader.Database;
+
         public ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
             owner.ObserveAsync(reader.RangeAsync(request, cancellationToken));
     }

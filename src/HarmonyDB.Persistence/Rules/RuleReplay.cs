@@ -18,6 +18,7 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
     private const int MaxKeys = 1536;
     private const int MaxWriteBytes = 128 << 10;
     private const int MaxNamedViolations = 10;
+    private const int MaxUnrehearsedKeys = 8;
 
     // The writers wait for about one step. A journal that never allows so short a one is finished all the same.
     private const int MaxSlowStepsAtEnd = 10;
@@ -30,6 +31,9 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
 
     // How many events the last attempt has taken up.
     private int _passed;
+
+    // Whether the last attempt has read many keys over the network.
+    private bool _rehearses;
 
     // See Transaction.RevisionBeforeReplay. All stored keys are older until one of its own steps has read some.
     private long _revisionBefore = long.MaxValue;
@@ -131,6 +135,9 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
             rules.Reader.Log.Warning(e, "The adoption of the rule \"{0}\" could not be finished.", rule.Rule.Name);
         }
     }
+
+    private static bool HasRoom(Transaction tx) =>
+        tx is { Writes: { Count: < MaxKeys, Bytes: < MaxWriteBytes }, Reads.Count: < MaxKeys };
 
     // Events of a move from SQL or an import may have no time.
     private static DateTimeOffset TimeOf(StoredEvent stored, TimeProvider time) =>
@@ -290,10 +297,14 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
 
         // From here on the transaction has a journal, which refuses the rule's reads of events.
         _ = streams.Changes;
+        if (_rehearses)
+        {
+            await tx.RehearseAsync(() => RehearseAsync(events, scope, token), token).ConfigureAwait(false);
+        }
+
         List<RuleViolation> violations = [];
         int covered = 0;
-        for (_passed = 0; _passed < events.Count && tx is { Writes: { Count: < MaxKeys, Bytes: < MaxWriteBytes } }
-            && tx.Reads.Count < MaxKeys;)
+        for (_passed = 0; _passed < events.Count && HasRoom(tx);)
         {
             StoredEvent stored = events[_passed++];
             if (!rule.Rule.Covers(stored.Stream))
@@ -309,8 +320,25 @@ internal sealed class RuleReplay(RuleSet rules, LocalRule rule)
             }
         }
 
+        _rehearses = tx.Reads.Count > MaxUnrehearsedKeys && tx.Reader.Database is not IInPlaceDatabase;
         return violations is [] ? covered : throw Violated(violations);
     }
+
+    // It only shows which keys the rule reads, so its writes and its verdicts are discarded.
+    private async ValueTask RehearseAsync(List<StoredEvent> events, TransactionScope scope, CancellationToken token) =>
+        await scope.TryAsync<object>(async () =>
+        {
+            Transaction tx = scope.Transaction;
+            foreach (StoredEvent stored in events.Where(e => rule.Rule.Covers(e.Stream)).TakeWhile(_ => HasRoom(tx)))
+            {
+                tx.Now = TimeOf(stored, tx.Time);
+                Task run = JudgeAsync(stored, scope, token).AsTask();
+                await run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                token.ThrowIfCancellationRequested();
+            }
+
+            return events;
+        }).ConfigureAwait(false);
 
     private async ValueTask<Exception?> JudgeAsync(StoredEvent stored, TransactionScope scope, CancellationToken token)
     {

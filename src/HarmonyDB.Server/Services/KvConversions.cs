@@ -29,7 +29,10 @@ internal static class KvConversions
                 SortTarget = (Db.RangeSortTarget)request.SortTarget,
                 WithoutCount = request.WithoutCount,
                 Ahead = Db.ReadAhead.FromWire(
-                    request.AheadKeys.Select(key => key.Memory), request.AheadLimit, request.AheadBytes),
+                    request.AheadKeys.Select(key => key.Memory),
+                    request.AheadLimit,
+                    request.AheadBytes,
+                    new(request.AheadLink.Memory, request.AheadLinkOffset)),
                 Share = share,
             }
             : throw new GrpcStatusException(GrpcStatusCode.InvalidArgument, "etcdserver: invalid sort option");

@@ -240,7 +240,8 @@ internal sealed class LocalNode
 
             node._backups = Task.WhenAll(
                 settings.Backup is { } backup ? new BackupScheduler(node, backup, log).RunAsync() : Task.CompletedTask,
-                node.Archive?.RunAsync() ?? Task.CompletedTask);
+                node.Archive?.RunAsync() ?? Task.CompletedTask,
+                new DropFinisher(node).RunAsync());
             return node;
         }
         catch

@@ -61,13 +61,19 @@ internal static class BinaryReads
         AheadKeys = { request.Ahead?.Keys.Select(Wrap) ?? [] },
         AheadLimit = request.Ahead?.Limit ?? 0,
         AheadBytes = request.Ahead?.MaxBytes ?? 0,
+        AheadLink = Wrap(request.Ahead?.Link?.Prefix ?? default),
+        AheadLinkOffset = request.Ahead?.Link?.KeyOffset ?? 0,
     };
 
     private static RangeRequest ToRequest(RangeRead read) => (read.Range ?? new()).ToRequest(share: null) with
     {
         Consistency = (ReadConsistency)read.Consistency,
         WithoutCount = read.WithoutCount,
-        Ahead = ReadAhead.FromWire(read.AheadKeys.Select(key => key.Memory), read.AheadLimit, read.AheadBytes),
+        Ahead = ReadAhead.FromWire(
+            read.AheadKeys.Select(key => key.Memory),
+            read.AheadLimit,
+            read.AheadBytes,
+            new(read.AheadLink.Memory, read.AheadLinkOffset)),
     };
 
     private static KeyPage ToPage(ResponseHeader header, IReadOnlyList<KeyValue> keyValues, bool more)

@@ -18,6 +18,12 @@ internal sealed record ReadAhead(IReadOnlyList<ReadOnlyMemory<byte>> Keys, int L
     private const int MaxRequestKeys = 1024;
     private const int MaxRequestBytes = 64 << 10;
 
+    /// <summary>
+    /// Also reads the keys that those of the range lead to; null for none. They follow all of <see cref="Keys"/> in
+    /// the result, from the first on.
+    /// </summary>
+    public KeyLink? Link { get; init; }
+
     /// <summary>The size of the largest key with its value so far; 0 if unknown. It is not sent.</summary>
     public int EntryBytes { get; init; }
 
@@ -44,8 +50,20 @@ internal sealed record ReadAhead(IReadOnlyList<ReadOnlyMemory<byte>> Keys, int L
     }
 
     /// <summary>Converts the fields of a request on the wire; null if they ask for nothing.</summary>
-    public static ReadAhead? FromWire(IEnumerable<ReadOnlyMemory<byte>> keys, int limit, int maxBytes) =>
-        maxBytes > 0 ? new ReadAhead([.. keys.Take(MaxRequestKeys)], limit, maxBytes) : null;
+    public static ReadAhead? FromWire(
+        IEnumerable<ReadOnlyMemory<byte>> keys, int limit, int maxBytes, KeyLink link) => maxBytes > 0
+        ? new ReadAhead([.. keys.Take(MaxRequestKeys)], limit, maxBytes) { Link = link.Prefix.IsEmpty ? null : link }
+        : null;
+}
+
+/// <summary>How one key leads to another, as an index entry does to its entry.</summary>
+/// <param name="Prefix">The start of the other key.</param>
+/// <param name="KeyOffset">The rest is the first key from this offset on; or its value, if the offset is 0.</param>
+internal sealed record KeyLink(ReadOnlyMemory<byte> Prefix, int KeyOffset = 0)
+{
+    /// <summary>What follows the prefix in the key that another leads to.</summary>
+    public ReadOnlyMemory<byte> RestOf(KeyValue source) =>
+        KeyOffset > 0 ? source.Key[Math.Min(KeyOffset, source.Key.Length)..] : source.Value;
 }
 
 /// <summary>How a result may hold its keys and values. Any database may return copies instead.</summary>

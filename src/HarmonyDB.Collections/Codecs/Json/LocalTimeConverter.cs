@@ -17,14 +17,26 @@ internal sealed class LocalTimeConverter : JsonConverter<DateTime>
     [ThreadStatic]
     private static bool _readsInstants;
 
-    /// <summary>Whether this thread converts local times to its own zone, and so keeps their instants.</summary>
-    public static bool ReadsInstants => _readsInstants;
+    // How often this thread has asked how to read a local time.
+    [ThreadStatic]
+    private static int _localTimes;
 
-    /// <summary>Turns on <see cref="ReadsInstants"/> until the result is disposed.</summary>
-    public static InstantScope ReadInstants()
+    /// <summary>Whether this thread converts local times to its own zone, and so keeps their instants.</summary>
+    public static bool ReadsInstants
     {
-        _readsInstants = true;
-        return default;
+        get
+        {
+            _localTimes = unchecked(_localTimes + 1);
+            return _readsInstants;
+        }
+    }
+
+    /// <summary>Sets <see cref="ReadsInstants"/> until the result is disposed.</summary>
+    public static ReadScope Read(bool instants)
+    {
+        var scope = new ReadScope(_readsInstants, _localTimes);
+        _readsInstants = instants;
+        return scope;
     }
 
     /// <summary>The clock time of a text such as 2026-03-04T05:06:07+01:00; null if it has no offset.</summary>
@@ -61,9 +73,12 @@ internal sealed class LocalTimeConverter : JsonConverter<DateTime>
             ?? throw new JsonException();
     }
 
-    /// <summary>The time in which a thread reads instants.</summary>
-    internal readonly ref struct InstantScope : IDisposable
+    /// <summary>The time in which a thread reads one value.</summary>
+    internal readonly ref struct ReadScope(bool readInstantsBefore, int localTimesBefore) : IDisposable
     {
-        public void Dispose() => _readsInstants = false;
+        /// <summary>Whether what it has read so far depends on <see cref="ReadsInstants"/>.</summary>
+        public bool HasMetLocalTime => _localTimes != localTimesBefore;
+
+        public void Dispose() => _readsInstants = readInstantsBefore;
     }
 }

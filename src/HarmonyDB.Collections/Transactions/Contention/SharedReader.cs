@@ -136,7 +136,7 @@ internal sealed class SharedReader(IHarmonyDb database, SnapshotReader stored, S
             + $"{request.SortOrder} {request.KeysOnly} {request.CountOnly}";
         if (!_pages.TryGetValue(name, out RangeResult? page))
         {
-            ReadAhead? ahead = request.Ahead is { } own ? own with { Keys = [] } : null;
+            ReadAhead? ahead = request.Ahead is { } own ? own with { Keys = [], Link = null } : null;
             request = request with { Key = range.Start, RangeEnd = range.End, Ahead = ahead };
             page = await stored.RangeAsync(request, token).ConfigureAwait(false);
             if (!IsFull)

@@ -13,8 +13,8 @@ internal static class RangeReader
     private const int MaxPageKeys = 1000;
     private const int MaxPageBytes = 256 * 1024;
 
-    private const int MinSlabBytes = 1 << 10;
-    private const int MaxSlabBytes = 16 << 10;
+    // A page leaves the rest of its room to the keys that it leads to.
+    private const int SharesPerLinkedPage = 3;
 
     private const int SharesPerReadAhead = 32;
     private const int MinRoomForWaiting = SharesPerReadAhead * (16 << 10);
@@ -34,7 +34,7 @@ internal static class RangeReader
     {
         if (request.Ahead is not { } ahead || request.Share?.DeferredRanges is not null)
         {
-            return Read(view, request, origin, counter);
+            return Read(view, request, origin, counter, aheadBytes: 0);
         }
 
         // A share counts a small key several times as high. It must not fail for what is only a hint.
@@ -46,9 +46,16 @@ internal static class RangeReader
             room = Math.Min(room, Math.Min(share.MaxBytes, free) / SharesPerReadAhead);
         }
 
-        List<KeyValue?> others = ReadOthers(view, request, ahead.Keys, ref room);
-        request = request with { Ahead = ahead with { MaxBytes = (int)room } };
-        return Read(view, request, origin, counter) with { Ahead = others };
+        var others = new AheadReader(view, RevisionOf(view.State, request.Revision), room, ahead.Form, request.Share);
+        KeyLink? link = others.TryRead(ahead.Keys) && !request.KeysOnly ? ahead.Link : null;
+        long pageRoom = link is null ? others.Room : others.Room / SharesPerLinkedPage;
+        RangeResult page = Read(view, request, origin, counter, (int)pageRoom);
+        if (link is not null)
+        {
+            others.Follow(page, link);
+        }
+
+        return page with { Ahead = others.Found };
     }
 
     /// <summary>Reads the first keys of a range at a revision, without counting the rest.</summary>
@@ -88,7 +95,7 @@ internal static class RangeReader
     }
 
     private static RangeResult Read(
-        KeyspaceView view, RangeRequest request, ResponseHeader origin, RangeCounter? counter)
+        KeyspaceView view, RangeRequest request, ResponseHeader origin, RangeCounter? counter, int aheadBytes)
     {
         view = view with { OmitsValues = request.KeysOnly };
         var header = origin with { Revision = view.State.Revision };
@@ -108,7 +115,7 @@ internal static class RangeReader
                 : new RangeResult(header, [], More: false, Count: 0);
         }
 
-        if (deferred is null && TryPack(view, request, revision, header) is { } packed)
+        if (deferred is null && TryPack(view, request, revision, header, aheadBytes) is { } packed)
         {
             return packed;
         }
@@ -117,7 +124,8 @@ internal static class RangeReader
         // must take the same. Release 0.1.0 sorts descending reads, and takes what that needs.
         var isSorted = request.SortTarget != RangeSortTarget.Key
             || (request.SortOrder == RangeSortOrder.Descend && view.Latest.IsInWriteTransaction);
-        var (keyValues, found, more) = isSorted ? Sorted(view, request, revision) : InKeyOrder(view, request, revision);
+        var (keyValues, found, more) =
+            isSorted ? Sorted(view, request, revision) : InKeyOrder(view, request, revision, aheadBytes);
         deferred?.Add(keyValues);
 
         var count = !request.HasFilter() && (!more || (request.WithoutCount && !isSorted)) ? found
@@ -128,7 +136,8 @@ internal static class RangeReader
     }
 
     // Null unless the request is for a plain page, and its limit fits the bytes that may be read ahead.
-    private static RangeResult? TryPack(KeyspaceView view, RangeRequest request, long revision, ResponseHeader header)
+    private static RangeResult? TryPack(
+        KeyspaceView view, RangeRequest request, long revision, ResponseHeader header, int aheadBytes)
     {
         if (request is not { Ahead: { Form: PageForm.Packed } ahead, WithoutCount: true, KeysOnly: false }
             || request.HasFilter() || request.SortTarget != RangeSortTarget.Key)
@@ -136,8 +145,7 @@ internal static class RangeReader
             return null;
         }
 
-        var limit =
-            new PageLimit(0, Math.Max(ahead.Limit, request.MaxKeys()), ahead.MaxBytes, ReadAhead.KeyOverheadBytes);
+        var limit = new PageLimit(0, Math.Max(ahead.Limit, request.MaxKeys()), aheadBytes, ReadAhead.KeyOverheadBytes);
         bool more = false;
         using var page = new PackedPage();
         using var scan = new KeyScan(view, request.Bounds(), revision, request.IsDescending());
@@ -161,7 +169,7 @@ internal static class RangeReader
     }
 
     private static (IEnumerable<KeyValue> KeyValues, long Found, bool More) InKeyOrder(
-        KeyspaceView view, RangeRequest request, long revision)
+        KeyspaceView view, RangeRequest request, long revision, int aheadBytes)
     {
         var limit = request.MaxKeys();
         if (request.Share is { DeferredRanges: not null })
@@ -172,7 +180,7 @@ internal static class RangeReader
         }
 
         PageLimit page = request.Ahead is { } ahead && ahead.Limit > limit
-            ? new(limit, ahead.Limit, ahead.MaxBytes, ReadAhead.KeyOverheadBytes)
+            ? new(limit, ahead.Limit, aheadBytes, ReadAhead.KeyOverheadBytes)
             : new(limit);
         if (request.Share is { } share)
         {
@@ -213,41 +221,13 @@ internal static class RangeReader
         }
     }
 
-    // Stops before the first key that does not fit.
-    private static List<KeyValue?> ReadOthers(
-        KeyspaceView view, RangeRequest request, IReadOnlyList<ReadOnlyMemory<byte>> keys, ref long room)
-    {
-        long revision = RevisionOf(view.State, request.Revision);
-        List<KeyValue?> found = [];
-        long left = room;
-        using var scope = new JoinScope();
-        for (; found.Count < keys.Count && !keys[found.Count].IsEmpty; scope.Clear())
-        {
-            ReadOnlySpan<byte> key = keys[found.Count].Span;
-            bool exists = view.TryGet(key, revision, out KeyRecord record);
-            int bytes = ReadAhead.KeyOverheadBytes + (exists ? key.Length + record.Value.Length : 0);
-            if (bytes > left)
-            {
-                break;
-            }
-
-            left -= bytes;
-            found.Add(exists ? Copy(key, record, keyOnly: false) : null);
-        }
-
-        request.Share?.Take(found.Count, room - left);
-        room = left;
-        return found;
-    }
-
     /// <summary>Copies the first keys that pass the filters.</summary>
     private static List<KeyValue> Collect(
         KeyspaceView view, RangeRequest request, long revision, PageLimit limit, out bool more)
     {
         var found = new List<KeyValue>();
         var bytes = 0L;
-        bool slices = request is { Ahead.Form: PageForm.Slices, KeysOnly: false };
-        Memory<byte> slab = default;
+        var copier = new RecordCopier(request.Ahead?.Form ?? PageForm.Copies);
         more = false;
         using var scan = new KeyScan(view, request.Bounds(), revision, request.IsDescending());
         using var scope = new JoinScope();
@@ -259,9 +239,7 @@ internal static class RangeReader
                 more = !limit.Allows(found.Count + 1, bytes);
                 if (!more)
                 {
-                    found.Add(slices
-                        ? CopyTo(ref slab, bytes, scan.Key, scan.Record)
-                        : Copy(scan.Key, scan.Record, request.KeysOnly));
+                    found.Add(copier.Copy(scan.Key, scan.Record, request.KeysOnly));
                 }
             }
         }
@@ -290,7 +268,7 @@ internal static class RangeReader
         {
             using var scope = new JoinScope();
             var record = RangeSorter.Find(view, key, revision);
-            return isDeferred ? Copy(key, record, request.KeysOnly) : Take(key, record, request);
+            return isDeferred ? RecordCopier.CopyAlone(key, record, request.KeysOnly) : Take(key, record, request);
         }
     }
 
@@ -323,35 +301,7 @@ internal static class RangeReader
     private static KeyValue Take(ReadOnlySpan<byte> key, KeyRecord record, RangeRequest request)
     {
         request.Share?.Take(1, key.Length + (request.KeysOnly ? 0 : record.Value.Length));
-        return Copy(key, record, request.KeysOnly);
-    }
-
-    private static KeyValue Copy(ReadOnlySpan<byte> key, KeyRecord record, bool keyOnly) => new(
-        key.ToArray(), keyOnly ? default : record.Value.ToArray(), record.CreateRevision, record.ModRevision,
-        record.Version, record.Lease);
-
-    // A new slab is about as large as the page so far.
-    private static KeyValue CopyTo(ref Memory<byte> slab, long pageBytes, ReadOnlySpan<byte> key, KeyRecord record)
-    {
-        ReadOnlySpan<byte> value = record.Value;
-        int size = key.Length + value.Length;
-        if (size > MaxSlabBytes / 8)
-        {
-            return Copy(key, record, keyOnly: false);
-        }
-
-        if (slab.Length < size)
-        {
-            slab = GC.AllocateUninitializedArray<byte>((int)Math.Clamp(pageBytes, MinSlabBytes, MaxSlabBytes));
-        }
-
-        Memory<byte> own = slab[..size];
-        slab = slab[size..];
-        key.CopyTo(own.Span);
-        value.CopyTo(own.Span[key.Length..]);
-        return new KeyValue(
-            own[..key.Length], own[key.Length..], record.CreateRevision, record.ModRevision, record.Version,
-            record.Lease);
+        return RecordCopier.CopyAlone(key, record, request.KeysOnly);
     }
 
     // The first MinKeys are read whatever their size.

@@ -31,11 +31,13 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
         {
             if (rights.CheckRead(key.Span, default) is not null)
             {
-                return request with { Ahead = request.Ahead! with { Keys = [] } };
+                return request with { Ahead = request.Ahead! with { Keys = [], Link = null } };
             }
         }
 
-        return request;
+        bool mayFollow = request.Ahead?.Link is not { Prefix.Span: var prefix }
+            || rights.CheckRead(prefix, RangeEnd.OfPrefix(prefix).Span) is null;
+        return mayFollow ? request : request with { Ahead = request.Ahead! with { Link = null } };
     }
 
     /// <summary>The same for a transaction that only reads.</summary>

@@ -7,16 +7,20 @@ namespace HarmonyDB.RemoteAccess;
 /// <summary>Runs another node's ranges and read-only transactions on a member.</summary>
 internal static class ServedReads
 {
+    private const int MaxInlineKeys = 128;
+
     /// <summary>Reads a range, and sends it in chunks, so that a large result is not in memory twice.</summary>
     public static async Task RangeAsync(RangeRequest request, RemoteCallContext call, SendResponse send)
     {
-        if (call.BeginsInline && !request.RangeEnd.IsEmpty)
+        if (call.BeginsInline && !IsShort(request))
         {
             // A range can take long, and the caller's writes must not wait for it.
             await Task.Yield();
         }
 
-        ReadAhead? ahead = request.Ahead is { } hint ? hint with { Form = PageForm.Packed } : null;
+        ReadAhead? ahead = request.Ahead is { } hint
+            ? hint with { Form = hint.Link is null ? PageForm.Packed : PageForm.Slices }
+            : null;
         RangeResult result = await ReadAsync(
             call,
             request.Consistency,
@@ -61,6 +65,11 @@ internal static class ServedReads
         call,
         ReadConsistency.Linearizable,
         consistency => call.Database.ProveAsync(mirror, consistency, call.Cancellation));
+
+    // At an older revision, even a short page may pass many keys.
+    private static bool IsShort(RangeRequest request) => request.RangeEnd.IsEmpty
+        || (request is { Revision: 0, WithoutCount: true, CountOnly: false, SortTarget: RangeSortTarget.Key }
+            && request is { Limit: > 0 and <= MaxInlineKeys, Ahead.Limit: <= MaxInlineKeys } && !request.HasFilter());
 
     // The fields of a protobuf message may come in any order, so the keys follow all others.
     private static async Task SendPackedAsync(RangeResult result, IReadOnlyList<byte[]> chunks, SendResponse send)

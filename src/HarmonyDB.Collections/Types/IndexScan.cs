@@ -1,0 +1,118 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>Follows the entries of an index to those of its dictionary, which decide whether they match.</summary>
+/// <param name="stored">The dictionary.</param>
+/// <param name="tx">The transaction.</param>
+/// <param name="cursor">The index entries.</param>
+/// <param name="index">The index.</param>
+/// <param name="allPages">The bounds in the index, from their first page on.</param>
+/// <param name="descending">Whether the cursor goes backwards.</param>
+/// <param name="token">Cancels the reads.</param>
+internal sealed class IndexScan(
+    StoredCollection stored,
+    Transaction tx,
+    RangeCursor cursor,
+    IndexDefinition index,
+    KeyRange allPages,
+    bool descending,
+    CancellationToken token)
+{
+    private readonly int _prefixBytes = stored.PrefixOf(index).Length;
+
+    /// <summary>Whether a scan takes the scores from the index. A transaction needs the entries as guards.</summary>
+    public static bool ReadsScores(Transaction tx, IndexDefinition index) =>
+        index.HoldsScores && tx.Mode == TransactionMode.ReadOnly;
+
+    public async ValueTask<(bool Found, ScannedEntry Item)> NextAsync()
+    {
+        while (await cursor.NextAsync(token).ConfigureAwait(false) is { } hint)
+        {
+            ReadOnlyMemory<byte> position = hint.Key[_prefixBytes..];
+            if (ReadsScores(tx, index) && ScoreAt(position.Span) is { } score)
+            {
+                return (true, new ScannedEntry(position, hint.Value, default) { Decoded = score });
+            }
+
+            KeyValue? found = TryTakePlain(hint) ?? await FollowAsync(hint).ConfigureAwait(false);
+            if (found is null || cursor.Current(found) is not { } entry)
+            {
+                continue;
+            }
+
+            var value = new EntryValue(found.Value);
+            bool isChanged = !ReferenceEquals(entry, found);
+            if (!isChanged && IsOnlyKey(position.Span, hint.Value.Span, value))
+            {
+                return (true, new ScannedEntry(position, hint.Value, entry.Value) { Decoded = value });
+            }
+
+            byte[][] keys = stored.IndexKeys(index, hint.Value.Span, value);
+            if (!keys.Has(hint.Key.Span))
+            {
+                if (!isChanged && !await keys.LeadToAsync(tx, hint.Value, token).ConfigureAwait(false))
+                {
+                    throw ReportUnindexed(hint.Value);
+                }
+
+                continue;
+            }
+
+            value = isChanged ? new(entry.Value) : value;
+            bool wasReturned = keys.Any(allPages.Past(hint.Key.Span, !descending).Contains);
+            if (!wasReturned && (!isChanged || stored.IndexKeys(index, hint.Value.Span, value).Any(allPages.Contains)))
+            {
+                return (true, new ScannedEntry(position, hint.Value, entry.Value) { Decoded = value });
+            }
+        }
+
+        return default;
+    }
+
+    // Null for zero, whose key has lost the sign.
+    private static object? ScoreAt(ReadOnlySpan<byte> position) =>
+        KeyEncoding.ReadPart(ref position) is double and not 0 and var score ? score : null;
+
+    // Whether the entry has exactly one key in the index, which is at this position.
+    private bool IsOnlyKey(ReadOnlySpan<byte> position, ReadOnlySpan<byte> key, EntryValue value) =>
+        value.ValuesIn(index, stored, key) is [var only] && position.StartsWith(only)
+        && position[only.Length..].SequenceEqual(index.IsUnique ? [] : key);
+
+    // The entry, if it came with its index entry, cannot expire, and needs no guard.
+    private KeyValue? TryTakePlain(KeyValue hint) =>
+        tx.Mode == TransactionMode.ReadOnly && cursor.TryGetTarget(hint, out KeyValue? entry) && entry is { Lease: 0 }
+            ? entry
+            : null;
+
+    // The entry as it was when the scan began.
+    private async ValueTask<KeyValue?> FollowAsync(KeyValue hint)
+    {
+        byte[] key = stored.Keys.Entry(hint.Value.Span);
+        if (cursor.Writes.Find(key) is { } write)
+        {
+            return write.View(key);
+        }
+
+        IEnumerable<ReadOnlyMemory<byte>> following = cursor.Following.Select(other => other.Value);
+        KeyValue? entry = await cursor.FollowAsync(hint, key, token).ConfigureAwait(false);
+        return entry is not null && !await stored.Keys.HasExpiredAsync(tx, entry, following, token).ConfigureAwait(false)
+            ? entry
+            : null;
+    }
+
+    // The scan may have left out earlier entries, so it cannot go on.
+    private CollectionDefinitionException ReportUnindexed(ReadOnlyMemory<byte> key)
+    {
+        if (stored.MonitorOf?.Invoke(index) is not { } monitor)
+        {
+            return stored.Mismatch(
+                key.ToArray(),
+                $"the index \"{index.Name}\" has this entry under another value than its selector returns now. Pass "
+                + "the index to HarmonyCollections, which rebuilds it. For a read model, raise the version.");
+        }
+
+        monitor.NoteUnindexed(key);
+        return stored.Outdated(index, "this search has just found that out");
+    }
+}
