@@ -219,7 +219,21 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
         var before = Members.View(state.Member[member]);
         var after = Members.View(transition.State);
         return CheckElection(before, after) ?? CheckCommitted(after) ?? CheckLogMatching(member, after)
-            ?? CheckReads(transition) ?? CheckLeases() ?? CheckWitnessedRead();
+            ?? CheckReads(transition) ?? CheckLeases() ?? CheckLoneReads() ?? CheckWitnessedRead();
+    }
+
+    // A read without a message may begin in any state, and sees only what its member knows to be committed.
+    private string? CheckLoneReads()
+    {
+        var committed = _next.Ledger.Committed;
+        foreach (var member in _next.Member)
+        {
+            if (Members.View(member) is { ReadsAlone: true } view && (int)view.Commit.Value < committed)
+            {
+                return $"stale read: {view.Id} reads alone without the committed entry {committed}";
+            }
+        }
+        return null;
     }
 
     private string? CheckWitnessedRead() => _next.Witnessed == default

@@ -26,6 +26,7 @@ internal sealed class MemberView
         HasUnflushed = member.HasUnflushed;
         LeasedThrough = node.HeldLease is { } lease && member.Now < lease.Until ? (int)lease.Through.Value : null;
         Claim = node.MayClaimReads ? LeaderClaim.Of(Configuration, Id, Term) : null;
+        ReadsAlone = node.ReadsAlone;
         Testimony = node.IsWitness ? new Testimony(Id, Term, Leader) : null;
         CanCompact = member.CanCompact;
         IsInstalling = member.IsInstalling;
@@ -86,6 +87,9 @@ internal sealed class MemberView
     /// <summary>What it would say of a read that has everything up to its commit index.</summary>
     public LeaderClaim? Claim { get; }
 
+    /// <summary>Whether it would serve a read that has everything up to its commit index without a message.</summary>
+    public bool ReadsAlone { get; }
+
     /// <summary>What it would say as a witness.</summary>
     public Testimony? Testimony { get; }
 
@@ -125,7 +129,7 @@ internal sealed class MemberView
         ModelViolationException.ThrowIf(
             Commit.Value > (ulong)LastIndex, "the commit index lies beyond the end of the log");
         ModelViolationException.ThrowIf(
-            !IsInstalling && !Overlap(before.Configuration, Configuration),
+            !IsInstalling && !SkipsAConfiguration(before) && !Overlap(before.Configuration, Configuration),
             $"quorums of {before.Configuration} and {Configuration} need not meet");
         ModelViolationException.ThrowIf(
             Role is Role.PreCandidate or Role.Candidate && HasConfiguration(Log, Applied, Commit),
@@ -155,6 +159,15 @@ internal sealed class MemberView
                 "Leader Append-Only: a leader replaces an entry of its log");
         }
     }
+
+    // A follower can receive a joint configuration and its successor in one message, or lose both in one crash. Each
+    // step between them was checked on the leader that made it.
+    private bool SkipsAConfiguration(MemberView before) =>
+        Role == Role.Follower && (ConfigurationsNotIn(before) > 1 || before.ConfigurationsNotIn(this) > 1);
+
+    private int ConfigurationsNotIn(MemberView other) => Enumerable.Range(1, LastIndex).Count(index =>
+        Prefix(Log, index) != Prefix(other.Log, index)
+        && HasConfiguration(Log, new((ulong)index - 1), new((ulong)index)));
 
     // Whether each set of members that can decide in one configuration meets each that can in the other.
     private static bool Overlap(Configuration one, Configuration other)

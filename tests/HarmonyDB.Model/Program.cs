@@ -11,7 +11,7 @@ const string Usage = """
       --states (10000000)     distinct states in each scenario, after which it ends
 
       These replace the bounds of the scenarios:
-      --start NAME,...        blank, elected, learner, diverged; with read leases also leased, spare
+      --start NAME,...        blank, elected, learner, alone, diverged; with read leases also leased, spare
       --terms                 terms beyond those of the start
       --entries               commands proposed
       --faults                crashes, and messages lost or duplicated

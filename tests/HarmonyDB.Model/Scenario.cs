@@ -120,6 +120,18 @@ internal sealed record Scenario(string Name, string Meaning, Bounds Bounds)
             "witness-membership",
             "a witnessed read while voters are removed and added, and leaders change",
             Quiet with { WitnessedRead = true, Starts = ["elected", "learner"], ConfigurationChanges = 1, Terms = 1 }),
+        new(
+            "lone-joining",
+            "a lone voter reads without a message while others join or replace it",
+            Quiet with { Starts = ["alone"], ConfigurationChanges = 1, Terms = 1 }),
+        new(
+            "lone-crash",
+            "the same while an entry travels, with slow disks and a fault",
+            Quiet with { Starts = ["alone"], ConfigurationChanges = 1, Entries = 1, Faults = 1, SlowDisks = true }),
+        new(
+            "lone-leaving",
+            "voters leave until one reads without a message, while a follower may be ahead of the leader",
+            Delegating with { Starts = ["learner", "elected"], Delegates = [2], ConfigurationChanges = 1, Terms = 1 }),
         new("everything", "all of it at once, from every start", new Bounds()),
     ];
 

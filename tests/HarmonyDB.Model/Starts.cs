@@ -10,8 +10,11 @@ internal static class Starts
 
     private static readonly Configuration WithLearner = new(Everyone.Voters[..^1], [], [Everyone.Voters[^1]]);
 
+    private static readonly Configuration Alone = new(Everyone.Voters[..1], [], Everyone.Voters[1..]);
+
     /// <summary>The names of all.</summary>
-    public static IReadOnlyList<string> Names { get; } = ["blank", "elected", "learner", "diverged", "leased", "spare"];
+    public static IReadOnlyList<string> Names { get; } =
+        ["blank", "elected", "learner", "alone", "diverged", "leased", "spare"];
 
     /// <summary>What a start means, for people.</summary>
     public static string Describe(string name) => name switch
@@ -19,6 +22,7 @@ internal static class Starts
         "blank" => "nobody holds anything, and the time of 1 has run out",
         "elected" => "1 leads in term 1, and everyone has applied its first entry",
         "learner" => "as elected, but 3 is a learner",
+        "alone" => "as elected, but 2 and 3 are learners",
         "leased" => "as elected, after a heartbeat that gave everyone a read lease",
         "spare" => "as leased, but 3 is a learner",
         "diverged" => "1 led in term 1 and 3 in term 2; both crashed before anyone else had their first entry",
@@ -79,7 +83,12 @@ internal static class Starts
     {
         if (name != "diverged")
         {
-            var members = name is "learner" or "spare" ? WithLearner : Everyone;
+            var members = name switch
+            {
+                "learner" or "spare" => WithLearner,
+                "alone" => Alone,
+                _ => Everyone,
+            };
             var leases = bounds.ReadLeases ? ModelConfigurationCodec.Leases : null;
             return new MemberDisk(default, [], new(members.Voters, [], members.Learners) { ReadLeases = leases });
         }

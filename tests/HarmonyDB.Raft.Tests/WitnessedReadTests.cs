@@ -30,6 +30,18 @@ public sealed class WitnessedReadTests
     }
 
     [Theory]
+    [InlineData("1", "", "", true)]
+    [InlineData("1", "", "23", true)]
+    [InlineData("12", "", "", false)]
+    [InlineData("12", "1", "", false)]
+    [InlineData("1", "12", "", false)]
+    [InlineData("2", "1", "", false)]
+    [InlineData("2", "", "1", false)]
+    public void Member_IsAQuorumAlone_AsTheOnlyVoterOfBothHalves(
+        string voters, string outgoing, string learners, bool isAlone) =>
+        Assert.Equal(isAlone, Quorum.IsAlone(new(Members(voters), Members(outgoing), Members(learners)), One));
+
+    [Theory]
     [InlineData(2, 5, 1, true)]
     [InlineData(3, 5, 1, true)]
     [InlineData(1, 5, 1, false)]

@@ -19,6 +19,18 @@ public sealed class ExplorerTests
         Assert.Equal(States, exploration.States);
     }
 
+    // Far enough for the new voters to elect another leader and commit, as the mutants of these scenarios show.
+    [Theory]
+    [InlineData("lone-joining", 300_000)]
+    [InlineData("lone-leaving", 100_000)]
+    [Trait("Speed", "Slow")]
+    public void LoneReads_WhileVotersChange_AreNeverStale(string name, int states)
+    {
+        var exploration = new Explorer(Scenario.Named(name).Bounds with { States = states }, TextWriter.Null).Run();
+        Assert.True(exploration.Violation is null, $"{exploration.Violation}\n{string.Join('\n', exploration.Path)}");
+        Assert.Equal(states, exploration.States);
+    }
+
     [Fact]
     public void Scenario_SmallEnough_IsExhaustedAndReachesTheSameStatesAgain()
     {

@@ -5,7 +5,7 @@ namespace HarmonyDB.Simulation;
 
 /// <summary>
 /// Checks every witnessed read that an application could make. Such a read begins just before one of its two
-/// responses, and gets the other at any later step.
+/// responses, and gets the other at any later step. Also checks every read that a lone voter could serve.
 /// </summary>
 internal sealed class WitnessChecks
 {
@@ -31,6 +31,10 @@ internal sealed class WitnessChecks
         }
 
         ulong applied = node.Files!.Keyspace.AppliedIndex;
+        ClusterChecks.Require(
+            applied >= commit.Value || !view.MayReadAlone(applied),
+            node,
+            $"it would read alone without the committed entry {commit}");
         if (applied >= commit.Value || view.ClaimRead(applied) is not { } claim)
         {
             return;

@@ -52,6 +52,9 @@ public sealed class ActivityTests : IAsyncLifetime
     {
         var database = HarmonyDb.Get(_system);
         await database.PutAsync(new PutRequest(Bytes("a"), Bytes("0")));
+
+        // Otherwise a lone voter's read makes no ReadIndex request.
+        database.LocalNode.Barrier.NoteRemoteResponse();
         var ended = new ConcurrentQueue<Activity>();
         using (var listener = new ActivityListener
         {

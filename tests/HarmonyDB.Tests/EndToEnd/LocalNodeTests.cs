@@ -156,6 +156,8 @@ public sealed class LocalNodeTests : IAsyncLifetime
         TimeSpan before = _node.Clock();
         Assert.False(_node.LeaseReads.AreInUse(before));
 
+        // Otherwise a lone voter's read needs no lease.
+        _node.Barrier.NoteRemoteResponse();
         await new HarmonyDb(_node).GetAsync("a"u8.ToArray(), ReadConsistency.Lease);
 
         Assert.True(_node.LeaseReads.AreInUse(before + TimeSpan.FromSeconds(9)));
