@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence.Query;
+using Akka.Remote.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.DataFolder;
@@ -98,11 +99,18 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
     [Fact]
     public async Task LocalReadsOfTheApplication_SeeWhatAWaitCovered_WithoutAReadIndex()
     {
-        ActorSystem system = await _nodes.StartAsync(akka => akka
+        // Two voters, because a lone one needs no ReadIndex request for any read.
+        IReadOnlyList<int> ports = FreePorts.Take(2);
+        AkkaConfigurationBuilder Member(AkkaConfigurationBuilder akka, int node) => akka
+            .WithRemoting("127.0.0.1", ports[node])
+            .WithHarmonyDb(_nodes.In($"{node}") + (db => db.Members = [.. ports.Select(port => $"127.0.0.1:{port}")]));
+        Task other = Task.Run(() => _nodes.StartAsync(akka => Member(akka, 1)));
+        ActorSystem system = await _nodes.StartAsync(akka => Member(akka, 0)
             .AddHocon("harmony.raft.max-read-staleness = 1h", HoconAddMode.Prepend)
-            .WithHarmonyDb(_nodes.In("local")).WithHarmonyPersistence().WithHarmonyProjection<Latest>()
+            .WithHarmonyPersistence().WithHarmonyProjection<Latest>()
             .WithHarmonyCollections(options => options.ReadConsistency = ReadConsistency.Local)
             .WithHarmonyCollections(options => options.Options = new()));
+        await other;
         var projections = new HarmonyProjections(system);
         var collections = _nodes.HostOf(system).Services.GetRequiredService<HarmonyCollections>();
         ICollectionScope model = projections.ReadModel(nameof(Latest));

@@ -176,8 +176,10 @@ public sealed class EventTransactionTests(SharedNodes nodes)
     public async Task Transaction_OnAMember_HasOneEntry_AndAtMostOneBarrier(
         ReadConsistency consistency, bool readsKeyFirst, int barriers)
     {
+        // A lone voter's barrier makes no request that could be counted.
         await using var own = new TestNodes();
-        ActorSystem system = await own.StartLocalAsync("raft.max-read-staleness = 1h");
+        ActorSystem[] members = [.. (await own.StartClusterAsync("raft.max-read-staleness = 1h")).Take(3)];
+        ActorSystem system = members[await TestNodes.LeaderAsync(members)];
         var shop = new Shop(new Plugins(system));
         IHarmonyDb database = HarmonyDb.Connect(system);
         await RunAsync();
