@@ -15,4 +15,7 @@ internal sealed record CallRow(
 
     /// <summary>Whether its answer grows in proportion to the size.</summary>
     public bool AnswerGrows { get; init; }
+
+    /// <summary>Whether concurrent calls would fail by design.</summary>
+    public bool IsForOneCaller { get; init; }
 }

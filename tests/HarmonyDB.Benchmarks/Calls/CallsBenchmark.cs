@@ -11,17 +11,21 @@ internal sealed class CallsBenchmark(Arguments arguments, string[] only, Cancell
 
     private static readonly CallRow[] Reads =
     [
-        .. DictionaryRows.Reads, .. SetRows.Reads, .. SortedSetRows.Reads, .. QueueRows.Reads,
+        .. DictionaryRows.Reads, .. SetRows.Reads, .. SortedSetRows.Reads, .. ListRows.Reads, .. CounterRows.Reads,
+        .. QueueRows.Reads, .. CacheRows.Reads, .. StreamRows.Reads,
     ];
 
     private static readonly CallRow[] Writes =
     [
-        .. DictionaryRows.Writes, .. SetRows.Writes, .. SortedSetRows.Writes, .. QueueRows.Writes,
+        .. DictionaryRows.Writes, .. SetRows.Writes, .. SortedSetRows.Writes, .. ListRows.Writes, .. CounterRows.Writes,
+        .. QueueRows.Writes, .. CacheRows.Writes, .. StreamRows.Writes,
     ];
 
     private readonly CallsReport _report = new();
-    private readonly CallsOptions _options =
-        new(arguments, only, [.. Reads.Concat(Writes).Select(row => row.Name), .. BulkCalls.Names]);
+    private readonly CallsOptions _options = new(
+        arguments,
+        only,
+        [.. Reads.Concat(Writes).Select(row => row.Name), .. BulkCalls.Names, .. OperatorCalls.Names]);
 
     /// <summary>Returns the exit code.</summary>
     public async Task<int> RunAsync(bool check)
@@ -44,8 +48,9 @@ internal sealed class CallsBenchmark(Arguments arguments, string[] only, Cancell
     {
         CallRow[] reads = Array.FindAll(Reads, row => _options.Wants(row.Name));
         CallRow[] rows = [.. reads, .. Writes.Where(row => _options.Wants(row.Name))];
+        Fixture[] fixtures = Array.ConvertAll(rows, row => row.Fixture);
         int callers = _options.Callers[^1];
-        using var harmony = new HarmonyData(deployment.Database, data, cancellationToken);
+        using var harmony = new HarmonyData(deployment, data, cancellationToken);
         List<SqlSession> sessions = [];
         try
         {
@@ -55,12 +60,14 @@ internal sealed class CallsBenchmark(Arguments arguments, string[] only, Cancell
                 if (sessions.Count == 1)
                 {
                     // The other connections then begin with the final schema and statistics.
-                    await FillAsync(rows.Select(row => row.Fixture), "the peer's", f => f.Peer(sessions[0], data));
+                    await FillAsync(fixtures, "the peer's", f => f.Peer(sessions[0], data));
                     await sessions[0].SettleAsync();
                 }
             }
 
-            await FillAsync(rows.Select(row => row.Fixture), "HarmonyDB's", fixture => fixture.Ours(harmony));
+            OperatorCalls? operatorCalls =
+                deployment.Way == Deployment.Connected && data.Size == _options.Sizes[^1] ? new(_options) : null;
+            await FillAsync([.. fixtures, .. operatorCalls?.Fixtures ?? []], "HarmonyDB's", f => f.Ours(harmony));
             var comparison = new RowComparison(
                 deployment.Way,
                 data.Size,
@@ -76,7 +83,17 @@ internal sealed class CallsBenchmark(Arguments arguments, string[] only, Cancell
             }
 
             GC.Collect();
-            foreach (CallRow row in rows)
+            foreach (CallRow row in reads)
+            {
+                await comparison.MeasureAsync(row, warmUp, _report);
+            }
+
+            if (operatorCalls is not null)
+            {
+                await operatorCalls.MeasureAsync(deployment, harmony, warmUp, _report, cancellationToken);
+            }
+
+            foreach (CallRow row in rows.Except(reads))
             {
                 await comparison.MeasureAsync(row, warmUp, _report);
             }

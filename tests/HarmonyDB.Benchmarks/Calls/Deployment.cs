@@ -1,3 +1,5 @@
+using System.Data.Common;
+using System.Net;
 using HarmonyDB.Benchmarks.Collections;
 using HarmonyDB.Benchmarks.Connected;
 using HarmonyDB.Client;
@@ -29,7 +31,8 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>Null for an embedded node.</summary>
     public ClusterProcesses? Servers { get; private set; }
 
-    public SecuredServers Login { get; } = new(caFile: null);
+    /// <summary>The application's login, whose password is also root's; null for an embedded node.</summary>
+    public NetworkCredential? User { get; private set; }
 
     /// <summary>The .NET processes that take part.</summary>
     public LoadHost[] Hosts =>
@@ -64,6 +67,14 @@ internal sealed class Deployment : IAsyncDisposable
         }
     }
 
+    /// <summary>Lets the application use a journal other than the default one.</summary>
+    public Task GrantJournalAsync(string journal) => User is null
+        ? Task.CompletedTask
+        : HarmonyCommand.RunAsync(
+            Servers!.Nodes[0],
+            new NetworkCredential("root", User.Password),
+            $"role grant-journal {User.UserName} readwrite {journal}");
+
     public async ValueTask DisposeAsync()
     {
         using SqlPeer? peer = Peer;
@@ -76,10 +87,13 @@ internal sealed class Deployment : IAsyncDisposable
     // Unlike that of ReaderNode, this host is stopped with its servers, so that it does not disturb the next way.
     private async Task ConnectAsync(int nodes, string directory, CancellationToken token)
     {
-        Servers = new ClusterProcesses(new() { Nodes = nodes, ParentFolder = directory, Observer = Login.Credentials });
+        var login = new SecuredServers(caFile: null);
+        Servers = new ClusterProcesses(new() { Nodes = nodes, ParentFolder = directory, Observer = login.Credentials });
         await Servers.StartAsync(token);
-        await Login.CreateAsync(Servers, token);
-        string target = Login.ConnectionString(Servers.Nodes.Select(server => server.Endpoint));
+        await login.CreateAsync(Servers, token);
+        string target = login.ConnectionString(Servers.Nodes.Select(server => server.Endpoint));
+        var parts = new DbConnectionStringBuilder { ConnectionString = target };
+        User = new NetworkCredential((string)parts["Username"], (string)parts["Password"]);
         _application = await ApplicationHost.StartAsync(
             "harmony",
             "akka { loglevel = ERROR, stdout-loglevel = ERROR }",

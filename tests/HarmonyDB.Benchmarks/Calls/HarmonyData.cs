@@ -13,24 +13,24 @@ internal sealed class HarmonyData : IDisposable
     private readonly ServiceProvider _services;
     private readonly CancellationToken _cancellationToken;
 
-    public HarmonyData(IHarmonyDb database, DataSet data, CancellationToken cancellationToken)
+    public HarmonyData(Deployment deployment, DataSet data, CancellationToken cancellationToken)
     {
         _cancellationToken = cancellationToken;
-        Database = database;
+        IHarmonyDb database = deployment.Database;
+        Deployment = deployment;
         Data = data;
         EntriesDefinition = new(NameOf("entries"));
         ByEmail = new(EntriesDefinition, "email", customer => customer.Email, unique: true);
         ByDay = new(EntriesDefinition, "day", customer => customer.Day);
         MembersDefinition = new(NameOf("members"));
         FewDefinition = new(NameOf("few"));
-        ScoresDefinition = new(NameOf("scores"));
         ListDefinition = new(NameOf("list"));
         QueueDefinition = new(NameOf("queue")) { MaxAttempts = 1 };
         Collections = new HarmonyCollections(database, ByEmail, ByDay);
         Entries = Collections.Open(EntriesDefinition);
         Members = Collections.Open(MembersDefinition);
         Few = Collections.Open(FewDefinition);
-        Scores = Collections.Open(ScoresDefinition);
+        Scores = Collections.Open(new SortedSetDefinition<string>(NameOf("scores")));
         List = Collections.Open(ListDefinition);
         Queue = Collections.Open(QueueDefinition);
         Failed = Collections.Open(new QueueDefinition<Customer>(NameOf("failed")) { MaxAttempts = 1 });
@@ -38,6 +38,8 @@ internal sealed class HarmonyData : IDisposable
         Sequence = Collections.Open(new SequenceDefinition(NameOf("sequence")));
         Journal = NameOf("journal");
         Streams = database.Streams(Journal);
+        ImportJournal = NameOf("imports");
+        Imports = database.Streams(ImportJournal);
         _services = new ServiceCollection()
             .AddSingleton(database)
             .AddHarmonyDbCache(cache => cache.InstanceName = NameOf("cache"))
@@ -45,7 +47,7 @@ internal sealed class HarmonyData : IDisposable
         Cache = (IBufferDistributedCache)_services.GetRequiredService<IDistributedCache>();
     }
 
-    public IHarmonyDb Database { get; }
+    public Deployment Deployment { get; }
 
     public DataSet Data { get; }
 
@@ -67,8 +69,6 @@ internal sealed class HarmonyData : IDisposable
 
     /// <summary>A set of 20 members, whatever the size.</summary>
     public HarmonySet<string> Few { get; }
-
-    public SortedSetDefinition<string> ScoresDefinition { get; }
 
     public HarmonySortedSet<string> Scores { get; }
 
@@ -94,13 +94,19 @@ internal sealed class HarmonyData : IDisposable
 
     public IEventStreams Streams { get; }
 
-    public string NameOf(string kind) => $"{kind}-{Data.Size}";
+    public string ImportJournal { get; }
+
+    /// <summary>A journal that is empty between calls.</summary>
+    public IEventStreams Imports { get; }
 
     /// <summary>Runs a part of a fill for each item, some at a time.</summary>
     public Task FillAsync<T>(IEnumerable<T> items, int atOnce, Func<T, Task> write) => Parallel.ForEachAsync(
         items,
         new ParallelOptions { MaxDegreeOfParallelism = atOnce, CancellationToken = _cancellationToken },
         async (item, _) => await write(item));
+
+    /// <summary>Writes the entries of all numbers, a batch at a time.</summary>
+    public Task FillInBatchesAsync(Func<int[], Task> write) => FillAsync(Data.Numbers.Chunk(FillBatch), 2, write);
 
     /// <summary>Writes each number's entry, many in a transaction.</summary>
     public Task FillInTransactionsAsync(int atOnce, Func<ICollectionScope, int, Task> write) =>
@@ -113,4 +119,6 @@ internal sealed class HarmonyData : IDisposable
         }));
 
     public void Dispose() => _services.Dispose();
+
+    private string NameOf(string kind) => $"{kind}-{Data.Size}";
 }

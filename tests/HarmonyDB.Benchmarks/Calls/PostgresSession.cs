@@ -31,18 +31,20 @@ internal sealed class PostgresSession : SqlSession
     }
 
     // A batch is one statement with an array for each column. It is encoded while the one before it commits.
-    public override async Task InsertAsync(string table, IEnumerable<object[]> rows)
+    public override async Task<long> InsertAsync(string table, IEnumerable<object[]> rows, string onConflict = "")
     {
-        Task previous = Task.CompletedTask;
+        long count = 0;
+        Task<int> previous = Task.FromResult(0);
         foreach (object[][] batch in rows.Chunk(InsertBatch))
         {
             object[] columns = [.. batch[0].Select((_, column) => ColumnOf(batch, column))];
-            string sql = string.Intern($"INSERT INTO {table} SELECT * FROM unnest({ParameterList(columns.Length)})");
-            await previous;
+            string sql = string.Intern(
+                $"INSERT INTO {table} SELECT * FROM unnest({ParameterList(columns.Length)}) {onConflict}");
+            count += await previous;
             previous = Bind(sql, columns).ExecuteNonQueryAsync();
         }
 
-        await previous;
+        return count + await previous;
     }
 
     public override async Task SettleAsync()

@@ -46,9 +46,10 @@ internal sealed class RowComparison(string way, int size, Side ours, Side? peer,
         Side? other = row.Peer is null ? null : peer;
         Side[] sides = other is null ? [ours] : [ours, other];
         TimeSpan callTime = _callTimes[row.Name];
+        int[] callerCounts = Array.FindAll(options.Callers, callers => callers == 1 || !row.IsForOneCaller);
         await warmUp.RunAsync(row.Name, async () =>
         {
-            foreach (int callers in options.Callers.Where(callers => callTime * callers < SlowCall).DefaultIfEmpty(1))
+            foreach (int callers in callerCounts.Where(callers => callTime * callers < SlowCall).DefaultIfEmpty(1))
             {
                 foreach (Side side in sides)
                 {
@@ -57,7 +58,7 @@ internal sealed class RowComparison(string way, int size, Side ours, Side? peer,
             }
         });
 
-        foreach (int callers in options.Callers)
+        foreach (int callers in callerCounts)
         {
             var cell = new Cell(row.Name, way, size, callers);
             if (callers > 1 && callTime * callers > options.CellLimit)

@@ -26,6 +26,14 @@ internal abstract class SqlSession(DbConnection connection) : IAsyncDisposable
     public ValueTask<long> WriteAsync(string sql, params ReadOnlySpan<object> values) =>
         WriteAsync(sql, Digest.NumberRow, values);
 
+    /// <summary>Runs a write, and counts the rows that it returns.</summary>
+    public async ValueTask<long> WriteAndCountAsync(string sql, string[] keys)
+    {
+        long count = 0;
+        await WriteAsync(sql, _ => ++count, [keys]);
+        return count;
+    }
+
     /// <summary>Runs statements once, without preparing them.</summary>
     public async Task ExecuteAsync(string sql)
     {
@@ -39,8 +47,8 @@ internal abstract class SqlSession(DbConnection connection) : IAsyncDisposable
     /// <summary>Runs single statements in one transaction.</summary>
     public abstract ValueTask<long> TransactAsync(Func<ValueTask<long>> body);
 
-    /// <summary>Inserts rows with all of a table's columns, in transactions of up to 1,000.</summary>
-    public abstract Task InsertAsync(string table, IEnumerable<object[]> rows);
+    /// <summary>Inserts rows with all of a table's columns, in transactions of up to 1,000. Returns how many.</summary>
+    public abstract Task<long> InsertAsync(string table, IEnumerable<object[]> rows, string onConflict = "");
 
     /// <summary>Updates the statistics, and writes out what a fill has left in the log.</summary>
     public abstract Task SettleAsync();

@@ -58,17 +58,16 @@ internal sealed class SqliteSession(SqliteConnection connection, SemaphoreSlim w
         }
     }
 
-    public override async Task InsertAsync(string table, IEnumerable<object[]> rows)
+    public override async Task<long> InsertAsync(string table, IEnumerable<object[]> rows, string onConflict = "")
     {
+        long count = 0;
         foreach (object[][] batch in rows.Chunk(InsertBatch))
         {
-            string sql = string.Intern($"INSERT INTO {table} VALUES ({ParameterList(batch[0].Length)})");
-            await TransactAsync(() =>
-            {
-                Array.ForEach(batch, row => Bind(sql, row).ExecuteNonQuery());
-                return default;
-            });
+            string sql = string.Intern($"INSERT INTO {table} VALUES ({ParameterList(batch[0].Length)}) {onConflict}");
+            count += await TransactAsync(() => new(batch.Sum(row => Bind(sql, row).ExecuteNonQuery())));
         }
+
+        return count;
     }
 
     public override async Task SettleAsync()

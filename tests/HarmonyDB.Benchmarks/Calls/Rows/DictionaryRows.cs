@@ -9,10 +9,10 @@ internal static class DictionaryRows
     private const string Get = "SELECT body FROM entries WHERE key = @a";
     private const string Range = "SELECT key, body FROM entries WHERE key >= @a ORDER BY key LIMIT 100";
     private const string Newest = "SELECT key, body FROM entries ORDER BY day DESC, key DESC LIMIT 20";
-    private const string Insert = "INSERT INTO entries VALUES (@a, @b, @c, @d) ON CONFLICT (key)";
-    private const string TryAdd = $"{Insert} DO NOTHING RETURNING 1";
-    private const string Upsert =
-        $"{Insert} DO UPDATE SET email = excluded.email, day = excluded.day, body = excluded.body";
+    private const string Insert = "INSERT INTO entries VALUES (@a, @b, @c, @d)";
+    private const string TryAdd = $"{Insert} ON CONFLICT (key) DO NOTHING RETURNING 1";
+    private const string Replace =
+        "ON CONFLICT (key) DO UPDATE SET email = excluded.email, day = excluded.day, body = excluded.body";
 
     private static readonly Bounds<DateTimeOffset> Newest20 = new() { Descending = true, Limit = 20 };
 
@@ -122,12 +122,26 @@ internal static class DictionaryRows
     [
         new("set", Entries,
             (db, c) => OfAsync(db.Entries.SetAsync(c.Key, c.NewValue)),
-            (sql, c) => sql.WriteAsync(Upsert, TableRowOf(c.Key, c.NewValue))) { Targets = new(1, 0.5) },
+            (sql, c) => sql.WriteAsync($"{Insert} {Replace}", TableRowOf(c.Key, c.NewValue)))
+        { Targets = new(1, 0.5) },
         new("try-add-remove", Entries,
             async (db, c) => Of(await db.Entries.TryAddAsync(c.NewKey, c.NewValue))
                 .Then(Of(await db.Entries.RemoveAsync(c.NewKey))),
             async (sql, c) => (await sql.WriteAsync(TryAdd, TableRowOf(c.NewKey, c.NewValue)))
                 .Then(await sql.WriteAsync("DELETE FROM entries WHERE key = @a RETURNING 1", c.NewKey))),
+        new("add-remove-100", Entries,
+            async (db, c) =>
+            {
+                await db.Entries.SetManyAsync(
+                    c.Numbers.Select(n => KeyValuePair.Create(c.NewKeyAt(n), c.NewValueAt(n))));
+                return await db.Entries.RemoveManyAsync(c.NewKeys);
+            },
+            async (sql, c) =>
+            {
+                await sql.InsertAsync(
+                    "entries", c.Numbers.Select(n => TableRowOf(c.NewKeyAt(n), c.NewValueAt(n))), Replace);
+                return await sql.WriteAndCountAsync("DELETE FROM entries WHERE key = ANY(@a) RETURNING 1", c.NewKeys);
+            }),
         new("try-update", Entries,
             async (db, c) => Of(await db.Entries.TryUpdateAsync(c.Key, value => WithPoints(value, 1))),
             (sql, c) => UpdateAsync(sql, c.Key)),

@@ -17,9 +17,8 @@ internal static class SetRows
         "set",
         async db =>
         {
-            await db.FillAsync(FewOf(db.Data), 1, member => db.Few.AddAsync(member).AsTask());
-            await db.FillInTransactionsAsync(
-                16, (scope, number) => scope.Open(db.MembersDefinition).AddAsync(DataSet.Key(number)).AsTask());
+            await db.Few.AddManyAsync(FewOf(db.Data));
+            await db.FillInBatchesAsync(numbers => db.Members.AddManyAsync(numbers.Select(DataSet.Key)).AsTask());
         },
         async (sql, data) =>
         {
@@ -74,6 +73,12 @@ internal static class SetRows
             async (db, c) => Of(await db.Members.AddAsync(c.NewKey)).Then(Of(await db.Members.RemoveAsync(c.NewKey))),
             async (sql, c) => (await sql.WriteAsync(Add, c.NewKey))
                 .Then(await sql.WriteAsync("DELETE FROM members WHERE member = @a RETURNING 1", c.NewKey))),
+        new("set-add-remove-100", Members,
+            async (db, c) =>
+                Digest.Then(await db.Members.AddManyAsync(c.NewKeys), await db.Members.RemoveManyAsync(c.NewKeys)),
+            async (sql, c) => Digest.Then(
+                await sql.InsertAsync("members", c.NewKeys.Select(key => (object[])[key]), "ON CONFLICT DO NOTHING"),
+                await sql.WriteAndCountAsync("DELETE FROM members WHERE member = ANY(@a) RETURNING 1", c.NewKeys))),
         new("set-pop-add", Members,
             async (db, _) =>
             {

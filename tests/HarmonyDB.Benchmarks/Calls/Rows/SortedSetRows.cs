@@ -12,8 +12,8 @@ internal static class SortedSetRows
 
     private static Fixture Scores { get; } = new(
         "sorted set",
-        db => db.FillInTransactionsAsync(16, (scope, number) =>
-            scope.Open(db.ScoresDefinition).SetAsync(DataSet.Key(number), db.Data.Score(number)).AsTask()),
+        db => db.FillInBatchesAsync(numbers => db.Scores.SetManyAsync(
+            numbers.Select(number => KeyValuePair.Create(DataSet.Key(number), db.Data.Score(number)))).AsTask()),
         async (sql, data) =>
         {
             await sql.ExecuteAsync("""
@@ -71,6 +71,19 @@ internal static class SortedSetRows
             {
                 await sql.WriteAsync(Set, c.NewKey, c.NewScore);
                 return await sql.WriteAsync("DELETE FROM scores WHERE member = @a RETURNING 1", c.NewKey);
+            }),
+        new("sorted-add-remove-100", Scores,
+            async (db, c) =>
+            {
+                await db.Scores.SetManyAsync(
+                    c.Numbers.Select(n => KeyValuePair.Create(c.NewKeyAt(n), c.Data.Score(n))));
+                return await db.Scores.RemoveManyAsync(c.NewKeys);
+            },
+            async (sql, c) =>
+            {
+                await sql.InsertAsync(
+                    "scores", c.Numbers.Select(n => new object[] { c.NewKeyAt(n), c.Data.Score(n) }), OnConflict);
+                return await sql.WriteAndCountAsync("DELETE FROM scores WHERE member = ANY(@a) RETURNING 1", c.NewKeys);
             }),
         new("sorted-pop-add", Scores,
             async (db, c) =>
