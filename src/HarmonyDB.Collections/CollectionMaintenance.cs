@@ -16,33 +16,7 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
             descriptor?.FindIndex(index.Name) is null ? descriptor?.With(building) : descriptor).ConfigureAwait(false);
         Guid build = registered?.FindIndex(index.Name)!.Build ?? default;
         bool isBuilt = Find(registered, index, build) is { State: IndexState.Ready } or { IsOutdated: true };
-        var fill = new IndexFill(stored, index, isBuilt, token);
-        UniqueIndexException? duplicate = null;
-        long total = 0;
-        for (KeyRange rest = KeyRange.Of(stored.Keys.Entries); !rest.IsEmpty && (isBuilt || duplicate is null);)
-        {
-            IndexFill.Step step;
-            try
-            {
-                step = await runner.RunAsync(
-                    async tx =>
-                    {
-                        Find(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
-                        return await fill.StepAsync(tx, rest).ConfigureAwait(false);
-                    },
-                    token).ConfigureAwait(false);
-            }
-            catch (TransactionTooLargeException) when (fill.TryShrink())
-            {
-                continue;
-            }
-
-            rest = step.Rest;
-            total += step.Entries;
-            duplicate = duplicate ?? step.Duplicate;
-            progress?.Report(total);
-        }
-
+        UniqueIndexException? duplicate = await FillAsync(index, build, isBuilt, progress).ConfigureAwait(false);
         if (duplicate is not null)
         {
             await (isBuilt ? MarkOutdatedAsync(index) : DropAsync(index)).ConfigureAwait(false);
@@ -74,9 +48,15 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
             }
 
             stored.IndexFor(found, null);
-            IndexFill.Step step = await new IndexFill(stored, index, isRepair: true, token)
-                .StepAsync(tx, new KeyRange(entryKey, [.. entryKey, 0])).ConfigureAwait(false);
-            return step.Duplicate is null;
+            var fill = new IndexFill(stored, index, isRepair: true, token);
+            IndexFill.Part part = await fill.ReadAsync(tx, new(entryKey, [.. entryKey, 0])).ConfigureAwait(false);
+            bool areUnique = true;
+            foreach (IndexFill.Candidate candidate in part.Candidates)
+            {
+                areUnique &= await fill.EnsureAsync(tx, candidate).ConfigureAwait(false) is null;
+            }
+
+            return areUnique;
         },
         token);
 
@@ -134,6 +114,66 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
                 return;
             }
         }
+    }
+
+    // Returns the first duplicate. A first build ends there. The next part is read while one is written.
+    private async Task<UniqueIndexException?> FillAsync(
+        IndexDefinition index, Guid build, bool isBuilt, IProgress<long>? progress)
+    {
+        var fill = new IndexFill(stored, index, isBuilt, token);
+        UniqueIndexException? duplicate = null;
+        Task<IndexFill.Part>? next = ReadAsync(KeyRange.Of(stored.Keys.Entries));
+        try
+        {
+            for (long entries = 0; next is not null && MayGoOn();)
+            {
+                IndexFill.Part part = await next.ConfigureAwait(false);
+                next = part.Rest.IsEmpty ? null : Task.Run(() => ReadAsync(part.Rest), token);
+                for (int done = 0; done < part.Candidates.Count && MayGoOn();)
+                {
+                    IndexFill.Step step = await StepAsync(part, done).ConfigureAwait(false);
+                    done += step.Keys;
+                    duplicate ??= step.Duplicate;
+                    progress?.Report(entries + ((long)part.Entries * done / part.Candidates.Count));
+                }
+
+                entries += part.Entries;
+                if (part.Candidates is [])
+                {
+                    progress?.Report(entries);
+                }
+            }
+        }
+        finally
+        {
+            await (next ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return duplicate;
+
+        bool MayGoOn() => isBuilt || duplicate is null;
+
+        Task<IndexFill.Part> ReadAsync(KeyRange rest) => RunAsync(tx => fill.ReadAsync(tx, rest));
+
+        async Task<IndexFill.Step> StepAsync(IndexFill.Part part, int first)
+        {
+            try
+            {
+                return await RunAsync(tx => fill.StepAsync(tx, part, first)).ConfigureAwait(false);
+            }
+            catch (TransactionTooLargeException) when (fill.TryShrink())
+            {
+                return default;
+            }
+        }
+
+        Task<T> RunAsync<T>(Func<Transaction, ValueTask<T>> work) => runner.RunAsync(
+            async tx =>
+            {
+                Find(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
+                return await work(tx).ConfigureAwait(false);
+            },
+            token).AsTask();
     }
 
     // A large collection only gets its mark, and a small one is deleted at once.

@@ -69,6 +69,7 @@ public sealed class CallCostTests(CallCostTests.Filled filled) : IClassFixture<C
         int[] members = [.. Enumerable.Range(-100, 100)];
 
         await AssertCostAsync(meter, 2, 3, 2, async () => await orders.SetAsync(1, OrderOf(1)));
+        await AssertCostAsync(meter, 2, 3, 2, async () => await orders.SetAsync(1, OrderOf(1) with { Code = "x" }));
         await AssertCostAsync(meter, 2, 2, 2, async () => await orders.TryUpdateAsync(1, order => order));
         await AssertCostAsync(meter, 2, 201, 200, async () =>
             await orders.SetManyAsync(Enumerable.Range(0, 100).Select(i => KeyValuePair.Create(i, OrderOf(i)))));

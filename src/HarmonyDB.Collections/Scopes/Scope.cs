@@ -23,6 +23,9 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
     /// <summary>The runner that commits this scope's writes; null in a read model.</summary>
     public virtual TransactionRunner? Runner => Standalone;
 
+    /// <summary>Whether only one scan uses it, whose steps then need no turn.</summary>
+    protected virtual bool ServesOneScan => false;
+
     /// <summary>Whether the write that the caller makes next commits on its own, and so may be batched.</summary>
     public virtual bool CommitsAlone() => false;
 
@@ -90,8 +93,10 @@ internal abstract class Scope(Catalog catalog) : ICollectionScope
                 try
                 {
                     next ??= await scope.RunAsync(tx => open(tx, last, token), token).ConfigureAwait(false);
+                    token.ThrowIfCancellationRequested();
                     if (count == limit
-                        || await scope.RunAsync(step, token).ConfigureAwait(false) is not (true, var item))
+                        || await (scope.ServesOneScan ? next() : scope.RunAsync(step, token)).ConfigureAwait(false)
+                            is not (true, var item))
                     {
                         break;
                     }

@@ -115,8 +115,12 @@ internal sealed class StandaloneScope(
         return await read(tx).ConfigureAwait(false);
     }
 
-    private Transaction BeginRead(bool isScan) =>
-        new(ChooseReader(isScan), TransactionMode.ReadOnly) { Time = Time, PageForm = PageForm.Slices };
+    private Transaction BeginRead(bool isScan) => new(ChooseReader(isScan), TransactionMode.ReadOnly)
+    {
+        Time = Time,
+        PageForm = PageForm.Slices,
+        MayPause = isScan,
+    };
 
     private ICollectionReader ChooseReader(bool isScan)
     {
@@ -134,7 +138,9 @@ internal sealed class StandaloneScope(
     // Only its scan uses it, so its operations need not take turns.
     private sealed class ScanScope(StandaloneScope owner) : Scope(owner.Catalog)
     {
-        private readonly Transaction _transaction = BeginScan(owner);
+        private readonly Transaction _transaction = owner.BeginRead(isScan: true);
+
+        protected override bool ServesOneScan => !owner.IsClosed;
 
         public override ValueTask<T> RunAsync<T>(
             Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
@@ -144,19 +150,6 @@ internal sealed class StandaloneScope(
 
         protected override Scope Renewed() => new ScanScope(owner);
 
-        protected override void EndScan()
-        {
-            _transaction.Kept?.Close();
-            _transaction.Kept = null;
-            (_transaction.Reader as IDisposable)?.Dispose();
-        }
-
-        // The budget's finalizer returns the memory of a scan that is never disposed.
-        private static Transaction BeginScan(StandaloneScope owner)
-        {
-            Transaction transaction = owner.BeginRead(isScan: true);
-            transaction.Kept = transaction.Reader.Memory.Part();
-            return transaction;
-        }
+        protected override void EndScan() => _transaction.EndScan();
     }
 }

@@ -142,7 +142,7 @@ internal sealed class RangePages(Transaction transaction, KeyRange range, bool d
 
     private void Keep(long bytes)
     {
-        transaction.Kept?.Add(bytes - _keptBytes);
+        transaction.Keep(bytes - _keptBytes);
         _keptBytes = bytes;
     }
 }

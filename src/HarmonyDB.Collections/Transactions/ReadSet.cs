@@ -10,12 +10,15 @@ internal sealed class ReadSet
 
     private readonly Dictionary<byte[], KeyValue?> _keys = new(ByteOrder.Instance);
     private readonly List<Func<KeyRange>> _ranges = [];
+    private List<TxnCompare>? _values;
 
     /// <summary>Whether more was read than a commit can guard.</summary>
     public bool IsOverLimit { get; set; }
 
+    public bool HasExpectations => _values is not null;
+
     /// <summary>The number of guards.</summary>
-    public int Count => _keys.Count + _ranges.Count;
+    public int Count => _keys.Count + _ranges.Count + (_values?.Count ?? 0);
 
     public IEnumerable<byte[]> Keys => _keys.Keys;
 
@@ -46,10 +49,20 @@ internal sealed class ReadSet
         }
     }
 
+    /// <summary>Records the value that an unread key must have.</summary>
+    public void Expect(byte[] key, byte[] value)
+    {
+        if (HasCapacity())
+        {
+            (_values ??= []).Add(TxnCompare.Value(key, TxnCompareResult.Equal, value));
+        }
+    }
+
     /// <summary>The comparisons that hold if nothing that was read has changed since a revision.</summary>
     public List<TxnCompare> ToGuards(long revision)
     {
-        var guards = new List<TxnCompare>(_keys.Count + _ranges.Count);
+        var guards = new List<TxnCompare>(Count);
+        guards.AddRange(_values ?? []);
         foreach ((byte[] key, KeyValue? found) in _keys)
         {
             guards.Add(TxnCompare.Unchanged(key, found?.ModRevision ?? 0));

@@ -28,12 +28,14 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     private const int MinFetchedBytes = 128 << 10;
     private const int KeyOverheadBytes = 128;
     private const int ReadsBeforePage = 16;
+    private const int MaxUncountedBytes = 16 << 10;
 
     // Later events of a replay must find an entry that had not expired by their time, also after an interruption.
     private static readonly TimeSpan MinLeaseOfReplay = TimeSpan.FromDays(1);
 
     // What was read lately, guarded or not.
     private readonly Dictionary<byte[], KeyValue?> _fetched = new(ByteOrder.Instance);
+    private ReadSet? _reads;
     private long _fetchedBytes;
     private long _totalFetchedBytes;
 
@@ -42,6 +44,10 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     private int _singleReads;
     private DateTimeOffset? _now;
     private DateTimeOffset _latest;
+
+    // Its finalizer returns the memory of a scan that is never disposed. A short scan does without that cost.
+    private MemoryBudget? _kept;
+    private long _keptBytes;
 
     // The collections whose descriptor says that they are dropped.
     private List<CollectionKeys>? _dropped;
@@ -59,17 +65,17 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
 
     public TransactionMode Mode => mode;
 
-    public ReadSet Reads { get; } = new();
+    public ReadSet Reads => _reads ??= new();
 
-    /// <summary>Counts what it has read ahead and still holds; null unless its caller may pause for long.</summary>
-    public MemoryBudget? Kept { get; set; }
+    /// <summary>Whether its caller may pause for long, so that what it has read ahead counts until it ends.</summary>
+    public bool MayPause { get; set; }
 
     /// <summary>How its pages hold their entries. Slices suit a caller that keeps only what it has decoded.</summary>
     public PageForm PageForm { get; init; }
 
-    private bool IsShortOfMemory => Kept is not null && reader.Memory.Bytes > reader.Memory.MaxBytes;
+    private bool IsShortOfMemory => MayPause && reader.Memory.Bytes > reader.Memory.MaxBytes;
 
-    public WriteBuffer Writes { get; } = new();
+    public WriteBuffer Writes { get; } = mode == TransactionMode.ReadOnly ? WriteBuffer.None : new();
 
     /// <summary>What it does in a journal; null if it has used none.</summary>
     public JournalChanges? Journal { get; private set; }
@@ -97,14 +103,14 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Whether an earlier attempt conflicted, so that cached versions may be stale.</summary>
     public bool IsRetry { get; init; }
 
-    /// <summary>Whether the snapshot may lack completed writes, so that all that matters needs a guard.</summary>
-    public bool MayBeStale { get; init; }
+    /// <summary>Whether it may lack completed writes or has assumed a value, so that only guards decide.</summary>
+    public bool MayBeStale { get => field || _reads is { HasExpectations: true }; init; }
 
     /// <summary>Whether it has waited for a drop to end, so that it must run again on a newer snapshot.</summary>
     public bool IsOutdated { get; set; }
 
     /// <summary>The waiting lines of what it has read and written.</summary>
-    public TouchedLines Lines { get; } = new();
+    public TouchedLines Lines => field ??= new();
 
     /// <summary>Whether it depends on the revisions of keys, or adds a descriptor, and so shares no commit.</summary>
     public bool CommitsAlone { get; set; }
@@ -140,6 +146,9 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Whether unread keys count as missing without a read. Their guards verify it.</summary>
     public bool AssumesMissing { get; set; }
 
+    /// <summary>Whether a guard may stand in for the read of a value that is nearly certain. A retry reads it.</summary>
+    public bool MayAssumeValues => mode == TransactionMode.Guarded && !IsRetry && _rehearsed is null;
+
     /// <summary>Runs after a successful commit.</summary>
     public Action? Committed { get; set; }
 
@@ -167,6 +176,18 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         return found;
     }
 
+    /// <summary>Whether a key has the value that it nearly certainly has.</summary>
+    public async ValueTask<bool> HasExpectedValueAsync(byte[] key, byte[] value, CancellationToken token)
+    {
+        if (MayAssumeValues && !Knows(key) && Writes.Find(key) is null)
+        {
+            Reads.Expect(key, value);
+            return true;
+        }
+
+        return (await GetAsync(key, token).ConfigureAwait(false))?.Value.Span.SequenceEqual(value) == true;
+    }
+
     /// <summary>As <see cref="GetAsync"/>, without a guard.</summary>
     public ValueTask<KeyValue?> PeekAsync(byte[] key, CancellationToken cancellationToken) =>
         Writes.Find(key) is { } write ? new(write.View(key)) : PeekStoredAsync(key, cancellationToken);
@@ -180,7 +201,8 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
             return null;
         }
 
-        if (Reads.TryGet(key, out KeyValue? found) || _fetched.TryGetValue(key, out found)
+        KeyValue? found = null;
+        if (_reads?.TryGet(key, out found) == true || _fetched.TryGetValue(key, out found)
             || _fetchedRange?.Contains(key) == true)
         {
             return found;
@@ -445,14 +467,34 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// </summary>
     public void ForgetBefore(byte[] key)
     {
-        if (Kept is not null && _fetchedBytes > MinFetchedBytes && !Knows(key))
+        if (MayPause && _fetchedBytes > MinFetchedBytes && !Knows(key))
         {
             ForgetFetched();
         }
     }
 
+    /// <summary>Counts more or fewer bytes that it holds, if it <see cref="MayPause"/>.</summary>
+    public void Keep(long bytes)
+    {
+        _keptBytes += bytes;
+        if (MayPause && (_kept is not null || _keptBytes > MaxUncountedBytes))
+        {
+            _kept ??= reader.Memory.Part();
+            _kept.Add(_keptBytes - _kept.Bytes);
+        }
+    }
+
+    /// <summary>Gives back what it has counted.</summary>
+    public void EndScan()
+    {
+        MayPause = false;
+        _kept?.Close();
+        _kept = null;
+        (reader as IDisposable)?.Dispose();
+    }
+
     /// <summary>Whether the stored version of a key is known without a read.</summary>
-    public bool Knows(byte[] key) => _fetched.ContainsKey(key) || Reads.TryGet(key, out _) || Hides(key);
+    public bool Knows(byte[] key) => _fetched.ContainsKey(key) || _reads?.TryGet(key, out _) == true || Hides(key);
 
     private bool IsDropped(byte[] key) => _dropped!.Exists(
         dropped => key.AsSpan().StartsWith(dropped.Prefix) && !key.AsSpan().SequenceEqual(dropped.Definition));
@@ -482,7 +524,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
 
     private void ForgetFetched()
     {
-        Kept?.Add(-_fetchedBytes);
+        Keep(-_fetchedBytes);
         _fetched.Clear();
         _fetchedBytes = 0;
         _fetchedRange = null;
@@ -504,6 +546,6 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
             _totalFetchedBytes += bytes;
         }
 
-        Kept?.Add(_fetchedBytes - before);
+        Keep(_fetchedBytes - before);
     }
 }

@@ -24,6 +24,9 @@ internal sealed class WriteBuffer
     private WriteBuffer? _frozen;
     private List<(byte[] Key, BufferedWrite? Previous)>? _undo;
 
+    /// <summary>The buffer of all transactions that cannot write.</summary>
+    public static WriteBuffer None { get; } = new();
+
     public int Count => _keys.Count;
 
     /// <summary>The bytes of keys and values.</summary>

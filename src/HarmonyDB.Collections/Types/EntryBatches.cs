@@ -1,5 +1,3 @@
-using HarmonyDB.Client;
-
 namespace HarmonyDB.Collections;
 
 /// <summary>Changes any number of entries with the round trips of one.</summary>
@@ -52,7 +50,7 @@ internal static class EntryBatches
         return made;
     }
 
-    // Reads the entries with the unique values that they take, and then the unique values that they may give up.
+    // Reads the entries with the unique values that they take, and in a retry the unique values that they may give up.
     private static async ValueTask ReadForAsync(
         this StoredCollection stored, Transaction tx, EntryChange[] changes, CancellationToken token)
     {
@@ -75,7 +73,7 @@ internal static class EntryBatches
         }
 
         await tx.ReadAllAsync(keys, token).ConfigureAwait(false);
-        if (changes.Length == 1 || !stored.Indexes.Any(index => index.IsUnique))
+        if (changes.Length == 1 || tx.MayAssumeValues || !stored.Indexes.Any(index => index.IsUnique))
         {
             return;
         }

@@ -135,8 +135,8 @@ internal static class EntryWriter
         foreach (byte[] indexKey in before)
         {
             // A unique value may be another entry's: during a build, after an expiry, or by another selector.
-            if (!after.Has(indexKey) && (!index.IsUnique
-                || (await tx.GetAsync(indexKey, token).ConfigureAwait(false))?.Value.Span.SequenceEqual(key) == true))
+            if (!after.Has(indexKey)
+                && (!index.IsUnique || await tx.HasExpectedValueAsync(indexKey, key, token).ConfigureAwait(false)))
             {
                 writes.Add((indexKey, new BufferedWrite(null)));
             }

@@ -109,6 +109,12 @@ internal static class SetScans
 
         private async ValueTask<bool> IsInOtherAsync(KeyValue next, ReadOnlyMemory<byte> member)
         {
+            if (tx.Mode == TransactionMode.ReadOnly && !tx.Hides(probed.Keys.Entries)
+                && _cursor.TryGetTarget(next, out KeyValue? target))
+            {
+                return target is not null;
+            }
+
             byte[] key = probed.Keys.Entry(member.Span);
             KeyValue? other = _writes.Find(key) is { } write
                 ? write.View(key)
