@@ -76,7 +76,7 @@ const string Usage = """
       calls     each call of the collections, the cache and streams, against SQLite and PostgreSQL (postgresql)
                 --sizes N,... (1000,100000,1000000)  --callers N,... (1,32)
                 --ways embedded,connected,three (embedded,connected)  --only CALL,... names or their beginnings
-                --milliseconds N (150) per measurement  --rounds N (3)  --warm-up N (4) seconds at most for each call
+                --milliseconds N (100) per measurement  --rounds N (3)  --warm-up N (20) seconds at most for each call
                 --seconds N (10) that slow calls may add to a cell  --peer sql|none (sql)
                 --dir DIR (temporary)  --check
       commits   transactions with events and actors with rules, against Marten on PostgreSQL with two standbys

@@ -7,11 +7,13 @@ internal sealed class CallWarmUp(LoadHost[] hosts, TimeSpan limit)
 {
     private const double QuietPercent = 3;
 
-    // The first call also compiles the code that all calls share.
-    private const int FirstCallFactor = 4;
+    // The compiler waits while new code is still being called, so one quiet period proves nothing.
+    private const int QuietPeriods = 2;
 
-    // Longer than the compiler waits while new code is still being called.
-    private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(400);
+
+    // After a start that wait is longer, so the first call's early periods do not count.
+    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(5);
 
     private readonly HashSet<string> _warm = [];
 
@@ -23,14 +25,16 @@ internal sealed class CallWarmUp(LoadHost[] hosts, TimeSpan limit)
             return;
         }
 
-        TimeSpan allowed = _warm.Count == 1 ? limit * FirstCallFactor : limit;
+        TimeSpan countsFrom = _warm.Count == 1 ? StartTime : TimeSpan.Zero;
         var clock = Stopwatch.StartNew();
         double percent;
+        int quiet = 0;
         do
         {
             percent = (await JitTime.DuringAsync(hosts, RepeatAsync)).Percent;
+            quiet = percent < QuietPercent && clock.Elapsed > countsFrom ? quiet + 1 : 0;
         }
-        while (percent >= QuietPercent && clock.Elapsed < allowed);
+        while (quiet < QuietPeriods && clock.Elapsed < limit);
 
         if (percent >= QuietPercent)
         {
@@ -39,7 +43,7 @@ internal sealed class CallWarmUp(LoadHost[] hosts, TimeSpan limit)
 
         async Task RepeatAsync()
         {
-            for (TimeSpan end = clock.Elapsed + QuietTime; clock.Elapsed < end;)
+            for (TimeSpan end = clock.Elapsed + Period; clock.Elapsed < end;)
             {
                 await load();
             }

@@ -19,7 +19,7 @@ internal sealed class CallsOptions(Arguments arguments, string[] only, string[] 
         [.. arguments.Text("--ways", $"{Deployment.Embedded},{Deployment.Connected}").Split(',').Select(CheckWay)];
 
     public TimeSpan Measurement { get; } =
-        TimeSpan.FromMilliseconds(arguments.Number("--milliseconds", 150, 1, 3_600_000));
+        TimeSpan.FromMilliseconds(arguments.Number("--milliseconds", 100, 1, 3_600_000));
 
     public int Rounds { get; } = arguments.Number("--rounds", 3, 1, 1_000);
 
@@ -27,7 +27,7 @@ internal sealed class CallsOptions(Arguments arguments, string[] only, string[] 
     public TimeSpan CellLimit { get; } = TimeSpan.FromSeconds(arguments.Number("--seconds", 10, 1, 86_400));
 
     /// <summary>The longest warm-up of a call.</summary>
-    public TimeSpan WarmUp { get; } = TimeSpan.FromSeconds(arguments.Number("--warm-up", 4, 0, 3600));
+    public TimeSpan WarmUp { get; } = TimeSpan.FromSeconds(arguments.Number("--warm-up", 20, 0, 3600));
 
     public bool HasPeer { get; } = arguments.Text("--peer", "sql") switch
     {

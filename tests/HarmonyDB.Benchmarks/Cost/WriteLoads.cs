@@ -1,7 +1,6 @@
 using System.Text;
 using Akka.Actor;
 using HarmonyDB.Benchmarks.Journal;
-using HarmonyDB.Benchmarks.Links;
 using HarmonyDB.Benchmarks.Projections;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
