@@ -14,8 +14,9 @@ public sealed class CounterDefinition(string name)
 /// <remarks>Thread-safe. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
 public sealed class HarmonyCounter
 {
-    // Each add is a key of its own. About every so many, they are folded into the state key.
-    private const int FoldDeltas = 256;
+    // Each add is a key of its own. About every so many, they are folded into the state key. A read
+    // adds up those that are left.
+    private const int FoldDeltas = 32;
     private const int MaxFoldDeltas = 2048;
     private const int MaxBatchAdds = 4096;
 

@@ -20,6 +20,7 @@ internal sealed class BulkCalls(IHarmonyDb database, SqlSession? sql, CallsOptio
     private static readonly DictionaryDefinition<string, Customer> Loaded = new("loaded");
     private static readonly IndexDefinition<Customer, string> ByEmail = new(Loaded, "email", c => c.Email, true);
     private static readonly IndexDefinition<Customer, DateTimeOffset> ByDay = new(Loaded, "day", c => c.Day);
+    private static readonly IndexDefinition<Customer, DateTimeOffset> Added = new(Loaded, "added", c => c.Day);
 
     private readonly bool _rebuilds = options.Wants(DropIndex) || options.Wants(Build);
 
@@ -61,11 +62,13 @@ internal sealed class BulkCalls(IHarmonyDb database, SqlSession? sql, CallsOptio
         if (_rebuilds)
         {
             await TimeDropAsync(DropIndex, () => collections.DropAsync(ByDay, token));
-            await timings.TimeAsync(Build, () => collections.BuildIndexAsync(ByDay, null, token));
+            collections = new HarmonyCollections(database, ByEmail, Added);
+            entries = collections.Open(Loaded);
+            await timings.TimeAsync(Build, () => collections.BuildIndexAsync(Added, null, token));
         }
 
         timings.Content = (await entries.CountAsync(token))
-            .Then(await Digest.OfAsync(entries.FindAsync(ByDay, data.Day(0), token), Digest.Of));
+            .Then(await Digest.OfAsync(entries.FindAsync(_rebuilds ? Added : ByDay, data.Day(0), token), Digest.Of));
         await TimeDropAsync(Drop, () => collections.DropAsync(Loaded, token));
         return timings;
 

@@ -30,7 +30,7 @@ internal sealed class SqliteSession(SqliteConnection connection, SemaphoreSlim w
         var session = new SqliteSession(connection, writers);
         string[] settings =
             ["journal_mode = WAL", "synchronous = FULL", $"mmap_size = {8L << 30}", $"cache_size = -{512 << 10}"];
-        foreach (string setting in settings)
+        foreach (string setting in settings.Append("wal_autocheckpoint = 16384"))
         {
             await session.ExecuteAsync($"PRAGMA {setting}");
         }
