@@ -164,6 +164,10 @@ public sealed record CompactRequest(long Revision)
     /// <summary>
     /// Whether to wait until the compacted data is removed from the store. Otherwise later writes remove it gradually.
     /// </summary>
+    /// <remarks>
+    /// If the entries of a dropped collection or index are still being deleted, it waits for that, and throws
+    /// <see cref="InvalidRequestException"/>: the revision is too old to erase them.
+    /// </remarks>
     public bool Physical { get; init; }
 }
 

@@ -11,6 +11,7 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
     public async Task BuildAsync(IndexDefinition index, IProgress<long>? progress)
     {
         IndexDescriptor building = index.Descriptor with { State = IndexState.Building, Build = Guid.NewGuid() };
+        await SweepAsync(index, waits: true).ConfigureAwait(false);
         await runner.RunAsync(tx => stored.OpenOrCreateAsync(tx, null, token), token).ConfigureAwait(false);
         Descriptor? registered = await UpdateAsync(descriptor =>
             descriptor?.FindIndex(index.Name) is null ? descriptor?.With(building) : descriptor).ConfigureAwait(false);
@@ -20,6 +21,7 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
         if (duplicate is not null)
         {
             await (isBuilt ? MarkOutdatedAsync(index) : DropAsync(index)).ConfigureAwait(false);
+            await SweepAsync(index, waits: true).ConfigureAwait(false);
             throw duplicate;
         }
 
@@ -60,59 +62,61 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
         },
         token);
 
+    /// <summary>Takes an index out of use. If that is done already, or it is small, waits until it is gone.</summary>
     public async Task DropAsync(IndexDefinition index)
     {
-        await UpdateAsync(descriptor => descriptor?.FindIndex(index.Name) is { State: not IndexState.Dropping } found
-            ? descriptor.With(found with { State = IndexState.Dropping })
-            : descriptor).ConfigureAwait(false);
-        var keys = KeyRange.Of(stored.Keys.Index(index.Name));
-        while (true)
+        bool isMarkedNow = false;
+        await UpdateAsync(descriptor =>
         {
-            Transaction read = runner.BeginRead();
-            Descriptor? descriptor = await stored.OpenAsync(read, null, token).ConfigureAwait(false);
-            if (descriptor?.FindIndex(index.Name)?.State != IndexState.Dropping)
-            {
-                return;
-            }
-
-            KeyValue marked = (await read.GetAsync(stored.Keys.Definition, token).ConfigureAwait(false))!;
-            var without = new PutRequest(marked.Key, descriptor.Without(index.Name).ToBytes());
-            await DropSweep.TryDeleteAsync(runner.Database, marked, new(keys.Start, keys.End), without, token)
-                .ConfigureAwait(false);
-        }
+            IndexDescriptor? found = descriptor?.FindIndex(index.Name);
+            isMarkedNow = found is { State: not IndexState.Dropping };
+            return isMarkedNow ? descriptor!.With(found! with { State = IndexState.Dropping }) : descriptor;
+        }).ConfigureAwait(false);
+        bool waits = !isMarkedNow || !await IsLargeAsync(KeyRange.Of(stored.PrefixOf(index))).ConfigureAwait(false);
+        await SweepAsync(index, waits).ConfigureAwait(false);
     }
 
     /// <summary>Drops the collection in one commit. If it is dropped already, waits until its keys are gone.</summary>
     public async Task DropAsync()
     {
         KeyRange contents = KeyRange.Of(stored.Keys.Prefix).Past(stored.Keys.Definition, descending: false);
-        while (true)
+        while (await ReadAsync().ConfigureAwait(false) is (var descriptor, { } source))
         {
-            Transaction read = runner.BeginRead();
-            Descriptor? descriptor = await stored.OpenAsync(read, null, token).ConfigureAwait(false);
-            if (await read.GetAsync(stored.Keys.Definition, token).ConfigureAwait(false) is not { } source)
-            {
-                return;
-            }
-
             if (descriptor is null)
             {
-                await stored.SweepAsync(runner.Database, source).WaitAsync(token).ConfigureAwait(false);
+                await stored.SweepAsync(runner.Database, source.ModRevision).WaitAsync(token).ConfigureAwait(false);
                 return;
             }
 
-            var first = new RangeRequest(contents.Start, contents.End)
-            {
-                Limit = DropSweep.StepKeys,
-                KeysOnly = true,
-                WithoutCount = true,
-            };
-            bool isLarge = (await read.Reader.RangeAsync(first, token).ConfigureAwait(false)).More;
+            bool isLarge = await IsLargeAsync(contents).ConfigureAwait(false);
             if (await TryDropAsync(source, isLarge ? descriptor : null, new(contents.Start, contents.End))
                 .ConfigureAwait(false))
             {
                 return;
             }
+        }
+    }
+
+    // The descriptor, unless the collection is missing or dropped; and its key, unless that is missing.
+    private async Task<(Descriptor? Descriptor, KeyValue? Source)> ReadAsync()
+    {
+        Transaction read = runner.BeginRead();
+        return (
+            await stored.OpenAsync(read, null, token).ConfigureAwait(false),
+            await read.GetAsync(stored.Keys.Definition, token).ConfigureAwait(false));
+    }
+
+    private async Task<bool> IsLargeAsync(KeyRange keys) => (await runner.Database
+        .RangeAsync(DropSweep.FirstKeysOf(new(keys.Start, keys.End)), token).ConfigureAwait(false)).More;
+
+    // Deletes an index if it is dropped.
+    private async Task SweepAsync(IndexDefinition index, bool waits)
+    {
+        (Descriptor? descriptor, KeyValue? source) = await ReadAsync().ConfigureAwait(false);
+        if (descriptor?.FindIndex(index.Name)?.State == IndexState.Dropping)
+        {
+            Task sweep = stored.SweepAsync(runner.Database, source!.ModRevision);
+            await (waits ? sweep.WaitAsync(token) : Task.CompletedTask).ConfigureAwait(false);
         }
     }
 
@@ -193,9 +197,7 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
         TxnResult result = await runner.Database.TxnAsync(drop, token).ConfigureAwait(false);
         if (result.Succeeded && mark is not null)
         {
-            // After a failure the leader finishes it, or the next writer.
-            Task sweep = stored.SweepAsync(runner.Database, source with { ModRevision = result.Header.Revision });
-            _ = sweep.ContinueWith(static failed => failed.Exception, TaskScheduler.Default);
+            _ = stored.SweepAsync(runner.Database, result.Header.Revision);
         }
 
         return result.Succeeded;
@@ -211,7 +213,7 @@ internal sealed class CollectionMaintenance(TransactionRunner runner, StoredColl
         }
 
         throw stored.Mismatch(
-            null, $"the index \"{index.Name}\" is dropped or being dropped. Call DropAsync, and then build it again.");
+            null, $"the index \"{index.Name}\" was dropped during its build. Build it again.");
     }
 
     private ValueTask<Descriptor?> UpdateAsync(Func<Descriptor?, Descriptor?> change) => runner.RunAsync(

@@ -170,7 +170,11 @@ public sealed class HarmonyCollections : ICollectionScope
         return Maintain(definition, cancellationToken).DropAsync();
     }
 
-    /// <summary>Deletes an index, in steps, while others write. After an interruption, call this again.</summary>
+    /// <summary>Drops an index in one commit, while others write.</summary>
+    /// <remarks>
+    /// More than 1,000 keys are deleted in the background, also if this process ends. A build of the same name waits
+    /// for that, and so does a second call of this method.
+    /// </remarks>
     public Task DropAsync(IndexDefinition index, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(index);

@@ -28,8 +28,8 @@ public sealed class CallCostTests(CallCostTests.Filled filled) : IClassFixture<C
             Assert.Equal(7, (await orders.FindAsync(ByCode, "7").SingleAsync()).Key));
         await AssertCostAsync(meter, 1, 201, 100, async () =>
             Assert.Equal(Enumerable.Range(200, 100), await KeysAsync(orders.FindAsync(ByDay, OrderOf(200).Day))));
-        await AssertCostAsync(meter, 1, 41, 20, async () =>
-            Assert.Equal(Enumerable.Range(Entries - 20, 20).Reverse(), await KeysAsync(orders.FindAsync(ByDay, newest))));
+        await AssertCostAsync(meter, 1, 41, 20, async () => Assert.Equal(
+            Enumerable.Range(Entries - 20, 20).Reverse(), await KeysAsync(orders.FindAsync(ByDay, newest))));
         await AssertCostAsync(meter, 1, 43, 21, async () =>
             Assert.Equal(20, (await orders.FindPageAsync(ByDay, newest)).Items.Count));
         await AssertCostAsync(meter, 1, 101, 100, async () =>

@@ -195,10 +195,10 @@ public class DictionaryTests
 
         await _old.DropAsync(_byCity);
         await _old.Open(_users).SetAsync(1, NewUser(1, 1));
-        Assert.Equal(1201, (await _shared.KeysAsync(_users.Name)).Count);
+        await Poll.UntilAsync("the index is deleted", async () => (await _shared.KeysAsync(_users.Name)).Count == 1201);
         await _old.DropAsync(_users);
 
-        Assert.Empty(await _shared.KeysAsync(_users.Name));
+        await Poll.UntilAsync("all is deleted", async () => await _shared.KeysAsync(_users.Name) is []);
         Assert.Equal(1, await _old.NextAsync(_users.Name));
     }
 

@@ -135,6 +135,48 @@ public sealed class DropTests : IAsyncLifetime
         Assert.Equal(1 + (2 * Entries), await CountKeysAsync(Users));
     }
 
+    [Theory]
+    [MemberData(nameof(Routes))]
+    public async Task PhysicalCompaction_ThatWouldMissADrop_FinishesIt_AndIsRefused(Route route)
+    {
+        await LetTheLeaderSearchAsync();
+        IHarmonyDb database = _node.Connect(route);
+        await FillAsync(new HarmonyCollections(database, ByEmail));
+        await DropWithoutSweepAsync(Users);
+
+        var refusal = await Assert.ThrowsAsync<InvalidRequestException>(CompactAsync);
+
+        Assert.Contains("Compact at the current revision", refusal.Message);
+        Assert.Equal(0, await CountKeysAsync(Users));
+        await CompactAsync();
+
+        async Task CompactAsync()
+        {
+            long revision = (await database.PutAsync("any"u8.ToArray(), default)).Header.Revision;
+            await database.CompactAsync(new(revision) { Physical = true });
+        }
+    }
+
+    [Fact]
+    public async Task DroppedIndex_IsOutOfUseAtOnce_AndIsDeletedByABuildOrTheLeader()
+    {
+        await LetTheLeaderSearchAsync();
+        var collections = new HarmonyCollections(_node.Connect(Route.Member), ByEmail);
+        HarmonyDictionary<int, User> users = await FillAsync(collections);
+        await WithoutSweeps().DropAsync(ByEmail);
+
+        await Assert.ThrowsAsync<CollectionDefinitionException>(() => users.FindAsync(ByEmail).CountAsync().AsTask());
+        Assert.True(await new HarmonyCollections(_node.Connect(Route.Member)).Open(Users).RemoveAsync(0));
+        Assert.Equal(2 * Entries, await CountKeysAsync(Users));
+        await collections.BuildIndexAsync(ByEmail);
+        Assert.Equal((2 * Entries) - 1, await CountKeysAsync(Users));
+
+        await WithoutSweeps().DropAsync(ByEmail);
+        await LetTheLeaderSearchAsync();
+        Assert.Equal(Entries, await CountKeysAsync(Users));
+        Assert.Empty((await new CollectionInspector(_node.Connect(Route.Member)).DescribeAsync(Users.Name))!.Indexes);
+    }
+
     [Fact]
     public async Task SmallCollection_IsDeletedByTheCommit()
     {
@@ -156,16 +198,16 @@ public sealed class DropTests : IAsyncLifetime
         return users;
     }
 
-    // As a program that ends after the call.
-    private async Task DropWithoutSweepAsync(params CollectionDefinition[] definitions)
+    // As a program that ends after a drop.
+    private HarmonyCollections WithoutSweeps()
     {
         var meter = MeteredDatabase.Of(_node.Connect(Route.Member));
         meter.BeforeTxn = txn => txn.Success is [DeleteRangeRequest, ..] ? Never : Task.CompletedTask;
-        foreach (CollectionDefinition definition in definitions)
-        {
-            await new HarmonyCollections(meter.Database).DropAsync(definition);
-        }
+        return new HarmonyCollections(meter.Database);
     }
+
+    private Task DropWithoutSweepAsync(params CollectionDefinition[] definitions) =>
+        Task.WhenAll(definitions.Select(definition => WithoutSweeps().DropAsync(definition)));
 
     // Its next search comes a minute later.
     private async Task LetTheLeaderSearchAsync()

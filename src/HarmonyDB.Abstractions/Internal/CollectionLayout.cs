@@ -25,9 +25,6 @@ internal static class CollectionLayout
 
     private static ReadOnlySpan<byte> Jobs => "/harmony/collections/harmony.jobs"u8;
 
-    /// <summary>Whether a descriptor is that of a dropped collection. The flag is its last member.</summary>
-    public static bool IsDropped(ReadOnlySpan<byte> descriptor) => descriptor.EndsWith("],\"dropping\":true}"u8);
-
     /// <summary>The class of a transaction that puts and deletes these keys.</summary>
     public static WorkClass ClassOf(IEnumerable<(ReadOnlyMemory<byte> Key, bool IsPut)> writes, bool addsEvents = false)
     {

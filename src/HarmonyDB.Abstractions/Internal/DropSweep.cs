@@ -1,3 +1,7 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
 namespace HarmonyDB.Client;
 
 /// <summary>Deletes the keys of a dropped collection or index, in steps that each guard the descriptor.</summary>
@@ -9,46 +13,136 @@ internal static class DropSweep
 
     private static readonly RetryLoop Retries = new() { MaxTime = TimeSpan.FromSeconds(30) };
 
-    /// <summary>Deletes a dropped collection, its descriptor last, unless that has changed.</summary>
-    public static async Task FinishAsync(IHarmonyDb database, KeyValue descriptor, CancellationToken token)
+    /// <summary>Finishes all drops, with one read for each collection. False if no key was left.</summary>
+    public static async Task<bool> FinishAllAsync(IHarmonyDb database, CancellationToken token)
     {
-        ReadOnlyMemory<byte> prefix = descriptor.Key[..^CollectionLayout.Definition.Length];
-        var contents = new DeleteRangeRequest(RangeEnd.JustAfter(descriptor.Key.Span), RangeEnd.OfPrefix(prefix.Span));
-        await TryDeleteAsync(database, descriptor, contents, new DeleteRangeRequest(descriptor.Key), token)
-            .ConfigureAwait(false);
-    }
-
-    /// <summary>Deletes a range, and makes one more write with its last keys.</summary>
-    /// <returns>False if the descriptor has changed first.</returns>
-    public static async Task<bool> TryDeleteAsync(
-        IHarmonyDb database, KeyValue descriptor, DeleteRangeRequest range, TxnOperation last, CancellationToken token)
-    {
-        while (true)
+        byte[] root = CollectionLayout.Root.ToArray();
+        var first = new RangeRequest(root, RangeEnd.OfPrefix(root)) { Limit = 1, WithoutCount = true };
+        bool hasFound = false;
+        while ((await database.RangeAsync(first, token).ConfigureAwait(false)).KeyValues is [var next])
         {
-            (bool isUnchanged, bool isLast) = await Retries.IdempotentAsync(StepAsync, token).ConfigureAwait(false);
-            if (!isUnchanged || isLast)
+            // A descriptor is the first key of its collection.
+            int nameEnd = root.Length + next.Key.Span[root.Length..].IndexOf((byte)'/') + 1;
+            bool isOfCollection = nameEnd > root.Length;
+            if (isOfCollection && next.Key.Span[nameEnd..].SequenceEqual(CollectionLayout.Definition)
+                && DropIn(next) is not null)
             {
-                return isUnchanged;
+                hasFound |= await FinishAsync(database, next.Key, token).ConfigureAwait(false);
             }
+
+            first = first with
+            {
+                Key = isOfCollection ? RangeEnd.OfPrefix(next.Key.Span[..nameEnd]) : RangeEnd.JustAfter(next.Key.Span),
+            };
         }
 
-        async Task<(bool, bool)> StepAsync()
+        return hasFound;
+    }
+
+    /// <summary>
+    /// Runs a compaction. A physical one is a step of an erasure, so it must not seem to cover an unfinished drop.
+    /// </summary>
+    public static async Task<CompactResult> CompactAsync(
+        IHarmonyDb database,
+        CompactRequest request,
+        Func<CompactRequest, CancellationToken, Task<CompactResult>> compact,
+        CancellationToken token)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        if (request.Physical && await FinishAllAsync(database, token).ConfigureAwait(false))
         {
-            var first = new RangeRequest(range.Key, range.RangeEnd)
+            throw new InvalidRequestException(
+                InvalidRequestReason.Malformed,
+                $"The entries of a dropped collection or index were deleted only after revision {request.Revision}, so "
+                    + "they would stay in the history. Nothing was compacted. Compact at the current revision.");
+        }
+
+        return await compact(request, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Deletes what a descriptor marks as dropped, and then the mark. False if no key was left.</summary>
+    public static async Task<bool> FinishAsync(
+        IHarmonyDb database, ReadOnlyMemory<byte> definition, CancellationToken token)
+    {
+        bool hasFound = false;
+        while (await Retries.IdempotentAsync(StepAsync, token).ConfigureAwait(false))
+        {
+        }
+
+        return hasFound;
+
+        // Returns whether another step may follow.
+        async Task<bool> StepAsync()
+        {
+            if ((await database.RangeAsync(new(definition), token).ConfigureAwait(false)).KeyValues is not [var marked]
+                || DropIn(marked) is not (DeleteRangeRequest range, TxnOperation unmark))
             {
-                Limit = StepKeys,
-                KeysOnly = true,
-                WithoutCount = true,
-            };
-            RangeResult keys = await database.RangeAsync(first, token).ConfigureAwait(false);
-            var step = new TxnRequest
+                return false;
+            }
+
+            RangeResult keys = await database.RangeAsync(FirstKeysOf(range), token).ConfigureAwait(false);
+            hasFound |= keys.KeyValues.Count > 0;
+
+            // A full store takes no put, so the mark of an index goes in a commit of its own.
+            TxnOperation[] writes = keys switch
             {
-                Compares = [TxnCompare.Unchanged(descriptor.Key.ToArray(), descriptor.ModRevision)],
-                Success = keys.More
-                    ? [range with { RangeEnd = RangeEnd.JustAfter(keys.KeyValues[^1].Key.Span) }]
-                    : [range, last],
+                { More: true } => [range with { RangeEnd = RangeEnd.JustAfter(keys.KeyValues[^1].Key.Span) }],
+                { KeyValues.Count: > 0 } when unmark is PutRequest => [range],
+                _ => [range, unmark],
             };
-            return ((await database.TxnAsync(step, token).ConfigureAwait(false)).Succeeded, !keys.More);
+            try
+            {
+                TxnCompare isMarked = TxnCompare.Unchanged(definition.ToArray(), marked.ModRevision);
+                await database.TxnAsync(new() { Compares = [isMarked], Success = writes }, token).ConfigureAwait(false);
+                return true;
+            }
+            catch (DiskSpaceException) when (writes is [_, PutRequest])
+            {
+                return false;
+            }
+        }
+    }
+
+    /// <summary>Reads the keys that one step deletes.</summary>
+    public static RangeRequest FirstKeysOf(DeleteRangeRequest range) =>
+        new(range.Key, range.RangeEnd) { Limit = StepKeys, KeysOnly = true, WithoutCount = true };
+
+    // The keys that a descriptor marks as dropped, and the write that removes the mark; null if it has none.
+    private static (DeleteRangeRequest Range, TxnOperation Unmark)? DropIn(KeyValue descriptor)
+    {
+        ReadOnlySpan<byte> prefix = descriptor.Key.Span[..^CollectionLayout.Definition.Length];
+        try
+        {
+            JsonNode? json = JsonNode.Parse(descriptor.Value.Span);
+            if ((int?)json?["format"] is not (1 or 2))
+            {
+                return null;
+            }
+
+            if ((bool?)json!["dropping"] == true)
+            {
+                return (
+                    new(RangeEnd.JustAfter(descriptor.Key.Span), RangeEnd.OfPrefix(prefix)),
+                    new DeleteRangeRequest(descriptor.Key));
+            }
+
+            JsonArray indexes = json["indexes"]?.AsArray() ?? [];
+            if (indexes.FirstOrDefault(index => (string?)index?["state"] == "dropping") is not { } dropped)
+            {
+                return null;
+            }
+
+            byte[] keys = [.. prefix, .. Encoding.UTF8.GetBytes($"i/{(string?)dropped["name"]}/")];
+            indexes.Remove(dropped);
+            return (
+                new(keys, RangeEnd.OfPrefix(keys)),
+                new PutRequest(descriptor.Key, Encoding.UTF8.GetBytes(json.ToJsonString())));
+        }
+        catch (Exception e)
+            when (e is JsonException or InvalidOperationException or FormatException or ArgumentException)
+        {
+            // Nothing is deleted for a descriptor that cannot be read.
+            return null;
         }
     }
 }

@@ -206,7 +206,8 @@ public sealed class HarmonyQueue<T>
         _scope.ScanAsync<(ReadOnlyMemory<byte> Key, QueueItem<T> Item), QueueItem<T>>(
             async (tx, last, token) =>
             {
-                var cursor = new RangeCursor(tx, KeyRange.Of(_store.Keys.DeadLetters).After(last?.Key));
+                KeyDemand demand = KeyDemand.UpTo(null) with { FirstKeys = RangePages.MaxPageKeys };
+                var cursor = new RangeCursor(tx, KeyRange.Of(_store.Keys.DeadLetters).After(last?.Key), demand: demand);
                 await _store.Stored.OpenWithAsync(tx, cursor, token).ConfigureAwait(false);
                 return async () => await cursor.NextAsync(token).ConfigureAwait(false) is { } next
                     ? (true, (next.Key, ItemOf(next.Key[_store.Keys.DeadLetters.Length..].ToArray(), next)))

@@ -18,7 +18,8 @@ internal sealed class EntryValue(ReadOnlyMemory<byte> bytes)
 
     /// <summary>The decoded value. The caller must not change it while the indexes may still ask.</summary>
     /// <exception cref="CollectionDecodeException">It cannot be decoded.</exception>
-    public T Decode<T>(StoredCollection stored, IValueCodec<T> codec, ReadOnlySpan<byte> key, bool readsInstants = false)
+    public T Decode<T>(
+        StoredCollection stored, IValueCodec<T> codec, ReadOnlySpan<byte> key, bool readsInstants = false)
     {
         if (_codec == codec && (_readsInstants == readsInstants || !_hasLocalTimes))
         {

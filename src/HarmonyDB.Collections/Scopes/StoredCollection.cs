@@ -97,15 +97,20 @@ internal sealed class StoredCollection(
     /// <summary>Checks a descriptor that was read without a transaction, and returns whether it says dropped.</summary>
     public bool IsDropped(in KeyEntry source, byte[]? key) => Parse(source, key) is { Dropping: true };
 
-    /// <summary>Deletes the keys of the dropped collection, once in this process. No caller can cancel that.</summary>
-    public Task SweepAsync(IHarmonyDb database, KeyValue descriptor)
+    /// <summary>Deletes what is dropped, once at a time in this process. No caller can cancel that.</summary>
+    /// <param name="database">The database.</param>
+    /// <param name="revision">The descriptor's. A run for an earlier one may end without seeing its mark.</param>
+    public Task SweepAsync(IHarmonyDb database, long revision)
     {
         lock (_sweeping)
         {
-            if (_sweep is not { Run.IsCompleted: false } || _sweep.Value.Revision != descriptor.ModRevision)
+            if (_sweep is not { Run.IsCompleted: false } || _sweep.Value.Revision != revision)
             {
-                Task run = Background.RunAsync(() => DropSweep.FinishAsync(database, descriptor, default));
-                _sweep = (descriptor.ModRevision, run);
+                Task run = Background.RunAsync(() => DropSweep.FinishAsync(database, keys.Definition, default));
+
+                // If nobody waits for it, the leader finishes it after a failure.
+                _ = run.ContinueWith(static ended => ended.Exception, TaskScheduler.Default);
+                _sweep = (revision, run);
             }
 
             return _sweep.Value.Run;
@@ -127,7 +132,7 @@ internal sealed class StoredCollection(
         {
             if (transaction.Reader.Database is { } database)
             {
-                await SweepAsync(database, dropped).WaitAsync(cancellationToken).ConfigureAwait(false);
+                await SweepAsync(database, dropped.ModRevision).WaitAsync(cancellationToken).ConfigureAwait(false);
             }
 
             transaction.IsOutdated = true;

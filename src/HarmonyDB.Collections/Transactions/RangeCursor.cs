@@ -82,7 +82,7 @@ internal sealed class RangeCursor
     /// <summary>Forgets the first page, if the other keys have shown that it belongs to a dropped collection.</summary>
     public void HideIfDropped() => _page = IsHidden ? [] : _page;
 
-    /// <summary>Finds what the key that was just returned leads to, if that was read with it. It adds no guard.</summary>
+    /// <summary>Finds what the key just returned leads to, if that was read with it. It adds no guard.</summary>
     public bool TryGetTarget(KeyValue returned, out KeyValue? target)
     {
         target = null;

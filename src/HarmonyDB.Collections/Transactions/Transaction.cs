@@ -146,7 +146,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     /// <summary>Whether unread keys count as missing without a read. Their guards verify it.</summary>
     public bool AssumesMissing { get; set; }
 
-    /// <summary>Whether a guard may stand in for the read of a value that is nearly certain. A retry reads it.</summary>
+    /// <summary>Whether a guard may stand in for the read of a nearly certain value. A retry reads it.</summary>
     public bool MayAssumeValues => mode == TransactionMode.Guarded && !IsRetry && _rehearsed is null;
 
     /// <summary>Runs after a successful commit.</summary>
@@ -160,7 +160,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
     public async ValueTask<KeyValue?> GetStoredAsync(byte[] key, CancellationToken cancellationToken) =>
         Guard(key, await PeekStoredAsync(key, cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Makes the commit depend on the stored version of a key, and returns that; null if it is missing.</summary>
+    /// <summary>Guards the stored version of a key, and returns it; null if it counts as missing.</summary>
     public KeyValue? Guard(byte[] key, KeyValue? found)
     {
         if (Hides(key))
@@ -218,7 +218,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         return _fetched[key];
     }
 
-    /// <summary>Lets the keys of a dropped collection count as missing. The guard of its descriptor covers that.</summary>
+    /// <summary>Lets a dropped collection's keys count as missing. Its descriptor's guard covers that.</summary>
     public void Hide(CollectionKeys dropped)
     {
         if (!Hides(dropped.Entries))

@@ -7,7 +7,7 @@ internal static class EntryBatches
     /// <param name="stored">The collection.</param>
     /// <param name="tx">The transaction.</param>
     /// <param name="changes">The changes.</param>
-    /// <param name="mustExist">Skips a change unless its entry exists, or unless it is missing; null for neither.</param>
+    /// <param name="mustExist">Whether a change needs its entry to exist or to be missing; null for neither.</param>
     /// <param name="codec">The codec, if it keeps unknown members.</param>
     /// <param name="token">Cancels the reads.</param>
     public static async ValueTask<int> ChangeAsync(

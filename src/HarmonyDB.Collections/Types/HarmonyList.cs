@@ -75,8 +75,10 @@ public sealed class HarmonyList<T>
                 Ends part = Select(await EndsAsync(tx, token).ConfigureAwait(false), range ?? Range.All);
                 KeyRange keys = last?.Keys.After(last?.Item.Key) ?? new(KeyOf(part.Start), KeyOf(part.End));
 
+                var demand = KeyDemand.UpTo(range is null ? null : (int)Math.Min(int.MaxValue, part.End - part.Start));
+
                 // Every write changes the ends, so their guard covers the items.
-                var cursor = new RangeCursor(tx, keys, guards: ScanGuards.None);
+                var cursor = new RangeCursor(tx, keys, guards: ScanGuards.None, demand: demand);
                 return async () =>
                     await cursor.NextAsync(token).ConfigureAwait(false) is { } next ? (true, (next, keys)) : default;
             },

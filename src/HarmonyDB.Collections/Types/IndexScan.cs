@@ -95,10 +95,10 @@ internal sealed class IndexScan(
         }
 
         IEnumerable<ReadOnlyMemory<byte>> following = cursor.Following.Select(other => other.Value);
-        KeyValue? entry = await cursor.FollowAsync(hint, key, token).ConfigureAwait(false);
-        return entry is not null && !await stored.Keys.HasExpiredAsync(tx, entry, following, token).ConfigureAwait(false)
-            ? entry
-            : null;
+        return await cursor.FollowAsync(hint, key, token).ConfigureAwait(false) is { } entry
+            && !await stored.Keys.HasExpiredAsync(tx, entry, following, token).ConfigureAwait(false)
+                ? entry
+                : null;
     }
 
     // The scan may have left out earlier entries, so it cannot go on.

@@ -70,7 +70,7 @@ internal static class SetScans
                 tx,
                 _last is { } last ? range.After(walked.Keys.Entry(last.Span)) : range,
                 guards: ScanGuards.Range,
-                demand: wantsBoth ? new(_leftInRun, TakesAll: true) : KeyDemand.UpTo(null) with { FirstKeys = _leftInRun },
+                demand: new(wantsBoth ? _leftInRun : int.MaxValue, TakesAll: wantsBoth) { FirstKeys = _leftInRun },
                 link: new(probed.Keys.Entries, walked.Keys.Entries.Length),
                 writes: _writes);
         }

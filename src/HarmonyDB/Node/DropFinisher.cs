@@ -1,7 +1,5 @@
 using HarmonyDB.Client;
-using HarmonyDB.Keyspace;
 using HarmonyDB.Raft;
-using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Node;
 
@@ -24,31 +22,6 @@ internal sealed class DropFinisher(LocalNode node)
         await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    // One seek for each collection.
-    private static KeyValue? FindDropped(ReadTransaction snapshot)
-    {
-        var view = new KeyspaceView(snapshot, KeyspaceReader.State(snapshot));
-        ReadOnlySpan<byte> root = CollectionLayout.Root;
-        ReadOnlySpan<byte> end = RangeEnd.OfPrefix(root).Span;
-        for (ReadOnlyMemory<byte> start = root.ToArray(); ;)
-        {
-            using var scan = new KeyScan(view, RangeBounds.Between(start.Span, end), view.State.Revision);
-            if (!scan.Next())
-            {
-                return null;
-            }
-
-            int nameEnd = root.Length + scan.Key[root.Length..].IndexOf((byte)'/') + 1;
-            if (nameEnd > root.Length && scan.Key[nameEnd..].SequenceEqual(CollectionLayout.Definition)
-                && CollectionLayout.IsDropped(scan.Record.Value))
-            {
-                return RecordCopier.CopyAlone(scan.Key, scan.Record, keyOnly: false);
-            }
-
-            start = nameEnd > root.Length ? RangeEnd.OfPrefix(scan.Key[..nameEnd]) : RangeEnd.JustAfter(scan.Key);
-        }
-    }
-
     private async Task LoopAsync(CancellationToken stopping)
     {
         BackgroundWork.Begin();
@@ -62,7 +35,6 @@ internal sealed class DropFinisher(LocalNode node)
             catch (HarmonyException)
             {
                 // The node reports its own outages and damage. The drop is still stored, so the next search finds it.
-                _searched.Revision = 0;
             }
         }
     }
@@ -81,12 +53,7 @@ internal sealed class DropFinisher(LocalNode node)
             return;
         }
 
-        // A new leader's store may lack the last drop.
-        await node.Barrier.ConfirmAsync(node.Settings.Limits.RequestTimeout, stopping).ConfigureAwait(false);
+        await DropSweep.FinishAllAsync(new HarmonyDb(node).WithoutSession, stopping).ConfigureAwait(false);
         _searched = (view.Term, revision, node.Clock());
-        while (node.View.IsLeader && node.Read(FindDropped) is { } descriptor)
-        {
-            await DropSweep.FinishAsync(new HarmonyDb(node).WithoutSession, descriptor, stopping).ConfigureAwait(false);
-        }
     }
 }

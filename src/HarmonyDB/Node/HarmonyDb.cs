@@ -245,7 +245,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
 
     /// <inheritdoc/>
     public Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default) =>
-        _writes.CompactAsync(request, cancellationToken);
+        DropSweep.CompactAsync(this, request, _writes.CompactAsync, cancellationToken);
 
     /// <inheritdoc/>
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)

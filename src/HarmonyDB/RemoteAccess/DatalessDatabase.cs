@@ -70,7 +70,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
 
     /// <inheritdoc/>
     public Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default) =>
-        _writes.CompactAsync(request, cancellationToken);
+        DropSweep.CompactAsync(this, request, _writes.CompactAsync, cancellationToken);
 
     /// <inheritdoc/>
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)

@@ -49,6 +49,31 @@ public sealed class RuleAdoptionTests(SharedNodes nodes)
     }
 
     [Fact]
+    public async Task Adoption_WithoutLocalData_ReadsTheKeysOfAStepTogether()
+    {
+        const int Events = 1000;
+        Shop shop = Shop.On(nodes.Cluster)[^1];
+        await shop.Plugins.WriteAsync("user-old", 1, Enumerable.Range(0, Events).Select(i => $"@old{i}"));
+        int waits = 0;
+        shop.AddRule(pending: true).Before = async (e, scope) =>
+        {
+            HarmonyDictionary<string, int> counts = scope.Open(shop.Counts);
+            string key = $"{e.SequenceNumber % (Events / 2)}";
+            ValueTask<(bool, int Value)> read = counts.TryGetAsync(key);
+            waits += read.IsCompleted ? 0 : 1;
+            await counts.SetAsync(key, (await read).Value + 1);
+        };
+
+        await shop.Events.AdoptAsync("unique");
+
+        // The first step, of 64 events, shows that the rule reads many keys.
+        Assert.InRange(waits, 1, Events / 8);
+        List<int> stored =
+            await shop.Collections.Open(shop.Counts).ScanAsync().Select(entry => entry.Value).ToListAsync();
+        Assert.Equal(Enumerable.Repeat(2, Events / 2), stored);
+    }
+
+    [Fact]
     public async Task Adoption_InterruptedAfterEachStep_UnderLoad_CountsEachEventOnce()
     {
         Shop[] shops = Shop.On(nodes.Cluster);

@@ -16,6 +16,7 @@ internal sealed class SharedReader(IHarmonyDb database, SnapshotReader stored, S
     private const long UnknownRevision = -1;
     private const int MaxKeptBytes = 4 << 20;
     private const int MaxPrefetchedKeys = 512;
+    private const int MinPageKeys = 32;
 
     private readonly Dictionary<byte[], KeyValue?> _keys = new(ByteOrder.Instance);
     private readonly List<byte[]> _written = [];
@@ -136,7 +137,10 @@ internal sealed class SharedReader(IHarmonyDb database, SnapshotReader stored, S
             + $"{request.SortOrder} {request.KeysOnly} {request.CountOnly}";
         if (!_pages.TryGetValue(name, out RangeResult? page))
         {
-            ReadAhead? ahead = request.Ahead is { } own ? own with { Keys = [], Link = null } : null;
+            // The later bodies often want the keys that follow, as in a row of pops.
+            ReadAhead? ahead = request.Ahead is { } own
+                ? own with { Keys = [], Link = null, Limit = Math.Max(own.Limit, MinPageKeys) }
+                : null;
             request = request with { Key = range.Start, RangeEnd = range.End, Ahead = ahead };
             page = await stored.RangeAsync(request, token).ConfigureAwait(false);
             if (!IsFull)
