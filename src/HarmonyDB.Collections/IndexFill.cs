@@ -21,14 +21,12 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
     private const int MaxBytes = 256 * 1024;
     private const int ConflictDivisor = 8;
     private const int CandidateOverheadBytes = 96;
-    private const int MinPartBytes = 256 << 10;
-    private const int MaxPartBytes = 8 << 20;
+    private const int MaxPartBytes = 4 << 20;
     private const int ReadBytesPerPartByte = 8;
 
     // An entry takes one guard, and up to two more in a unique index.
     private int _maxWrites = 1000;
     private int _writes = 1000;
-    private int _partBytes = MinPartBytes;
 
     /// <summary>Halves all later steps, after one that was too large; false if it had a single key.</summary>
     public bool TryShrink() => (_maxWrites = _writes / 2) > 0;
@@ -40,7 +38,7 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
         var entries = new RangeCursor(tx, range, descending: isRepair, ScanGuards.None, KeyDemand.All);
         KeyValue? entry = null;
         int count = 0;
-        for (long bytes = 0; bytes < _partBytes; count++)
+        for (long bytes = 0; bytes < MaxPartBytes; count++)
         {
             if ((entry = await entries.NextAsync(token).ConfigureAwait(false)) is null)
             {
@@ -65,7 +63,6 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
                 : a.EntryKey.AsSpan().SequenceCompareTo(b.EntryKey));
         }
 
-        _partBytes = Math.Min(MaxPartBytes, 4 * _partBytes);
         KeyRange rest = entry is null ? range with { Start = range.End } : range.Past(entry.Key.Span, isRepair);
         return new Part(candidates, count, rest);
 

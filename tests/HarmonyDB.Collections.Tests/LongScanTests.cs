@@ -40,6 +40,8 @@ public sealed class LongScanTests : IAsyncLifetime
     [Fact]
     public async Task EveryCollection_Continues_WithTheOptionThatTheErrorNames()
     {
+        // A first page has up to 128 keys.
+        int[] numbers = [.. Enumerable.Range(0, 140)];
         var definition = new DictionaryDefinition<int, User>("users");
         var byWord = IndexDefinition.Many(definition, "words", user => user.Email.Split(' '));
         var collections = new HarmonyCollections(Database, byWord);
@@ -50,7 +52,7 @@ public sealed class LongScanTests : IAsyncLifetime
         var queue = collections.Open(new QueueDefinition<int>("queue") { MaxAttempts = 1 });
         await collections.TransactAsync(async _ =>
         {
-            foreach (int n in Numbers)
+            foreach (int n in numbers)
             {
                 await users.SetAsync(n, new User("a b"));
                 await set.AddAsync(n);
@@ -60,25 +62,25 @@ public sealed class LongScanTests : IAsyncLifetime
             }
         });
 
-        await CheckAsync(users.ScanAsync(new() { Descending = true, Limit = 35 }), 35);
+        await CheckAsync(users.ScanAsync(new() { Descending = true, Limit = 135 }), 135);
         await CheckAsync(users.FindAsync(byWord));
         await CheckAsync(set.ScanAsync());
         await CheckAsync(set.IntersectAsync(Members));
         await CheckAsync(scores.RangeAsync());
         await CheckAsync(queue.ScanAsync("", default));
-        await foreach (Delivery<int> delivery in queue.ReceiveAsync(TimeSpan.FromHours(1)).Take(Numbers.Length))
+        await foreach (Delivery<int> delivery in queue.ReceiveAsync(TimeSpan.FromHours(1)).Take(numbers.Length))
         {
             await queue.RetryAsync(delivery);
         }
 
         await CheckAsync(queue.DeadLettersAsync());
-        Assert.Equal(Numbers[..35], await ReadSlowlyAsync(
-            list.RangeAsync(..35).ContinueAfterCompaction(), () => list.AddFirstAsync(-1).AsTask()));
-        Assert.Equal(Numbers[..39], await ReadSlowlyAsync(
-            set.ScanAsync().ContinueAfterCompaction(), () => set.RemoveAsync(39).AsTask()));
+        Assert.Equal(numbers[..135], await ReadSlowlyAsync(
+            list.RangeAsync(..135).ContinueAfterCompaction(), () => list.AddFirstAsync(-1).AsTask()));
+        Assert.Equal(numbers[..139], await ReadSlowlyAsync(
+            set.ScanAsync().ContinueAfterCompaction(), () => set.RemoveAsync(139).AsTask()));
         Assert.Throws<ArgumentException>(() => users.WatchAsync().ContinueAfterCompaction());
 
-        async Task CheckAsync<T>(IAsyncEnumerable<T> scan, int count = 40)
+        async Task CheckAsync<T>(IAsyncEnumerable<T> scan, int count = 140)
         {
             var error = await Assert.ThrowsAsync<CompactedRevisionException>(() => ReadSlowlyAsync(scan));
             List<T> found = await ReadSlowlyAsync(scan.ContinueAfterCompaction());

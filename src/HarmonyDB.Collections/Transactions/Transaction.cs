@@ -538,6 +538,7 @@ internal sealed class Transaction(ICollectionReader reader, TransactionMode mode
         }
 
         long before = _fetchedBytes;
+        _fetched.EnsureCapacity(_fetched.Count == 0 ? count : 0);
         for (int i = 0; i < count; i++)
         {
             _fetched[keys[i]] = found[i];

@@ -67,13 +67,8 @@ internal static class EntryWriter
     }
 
     /// <summary>Reads an entry by its encoded key, after checking the definition; null if it has expired.</summary>
-    /// <remarks><paramref name="following"/> has the encoded keys that the caller will ask for next.</remarks>
     public static async ValueTask<KeyValue?> GetAsync(
-        this StoredCollection stored,
-        Transaction tx,
-        byte[] key,
-        CancellationToken token,
-        IEnumerable<ReadOnlyMemory<byte>>? following = null)
+        this StoredCollection stored, Transaction tx, byte[] key, CancellationToken token)
     {
         byte[] entryKey = stored.Keys.Entry(key);
         ValueTask prefetch = stored.ExpectsDeadline && !tx.Knows(entryKey)
@@ -81,16 +76,35 @@ internal static class EntryWriter
             : tx.PrefetchAsync([stored.Keys.Definition, entryKey], token);
         await prefetch.ConfigureAwait(false);
         await stored.OpenAsync(tx, key, token).ConfigureAwait(false);
-        tx.ContendFor(entryKey, stored.Keys.Lines, LineUse.Reads);
-        if (await tx.GetAsync(entryKey, token).ConfigureAwait(false) is not { } entry)
+        return await stored.GetOpenedAsync(tx, entryKey, default, token).ConfigureAwait(false);
+    }
+
+    /// <summary>The same by the database's key, once the definition is checked.</summary>
+    /// <remarks><paramref name="following"/> has the keys that the caller will ask for next.</remarks>
+    public static async ValueTask<KeyValue?> GetOpenedAsync(
+        this StoredCollection stored,
+        Transaction tx,
+        byte[] entryKey,
+        ArraySegment<byte[]> following,
+        CancellationToken token)
+    {
+        if (following.Count > 0 && !tx.Knows(entryKey))
         {
-            return null;
+            await tx.ReadAheadAsync(entryKey, following, token).ConfigureAwait(false);
         }
 
-        bool hasExpired = await stored.Keys.HasExpiredAsync(tx, entry, following ?? [], token).ConfigureAwait(false);
+        tx.ContendFor(entryKey, stored.Keys.Lines, LineUse.Reads);
+        KeyValue? entry = await tx.GetAsync(entryKey, token).ConfigureAwait(false);
+        if (entry is null or { Lease: 0 })
+        {
+            return entry;
+        }
+
+        IEnumerable<ReadOnlyMemory<byte>> next = following.Count > 0 ? stored.KeysOf(following) : [];
+        bool hasExpired = await stored.Keys.HasExpiredAsync(tx, entry, next, token).ConfigureAwait(false);
 
         // Only now, since the caller's role may not read deadlines.
-        stored.ExpectsDeadline |= entry.Lease != 0;
+        stored.ExpectsDeadline = true;
         return hasExpired ? null : entry;
     }
 
@@ -116,6 +130,9 @@ internal static class EntryWriter
 
         await stored.WriteAsync(tx, change, token).ConfigureAwait(false);
     }
+
+    private static IEnumerable<ReadOnlyMemory<byte>> KeysOf(this StoredCollection stored, IEnumerable<byte[]> all) =>
+        all.Select(key => (ReadOnlyMemory<byte>)key.AsMemory(stored.Keys.Entries.Length));
 
     // Adds the changes of one index to the writes.
     private static async ValueTask IndexAsync(

@@ -74,18 +74,16 @@ public sealed class HarmonyDictionary<TKey, TValue>
                 {
                     await tx.ReadAheadAsync(_stored.Keys.Definition, entryKeys, cancellationToken)
                         .ConfigureAwait(false);
+                    await _stored.OpenAsync(tx, wanted[0].Encoded, cancellationToken).ConfigureAwait(false);
                 }
 
-                foreach ((int i, (TKey key, byte[] encoded)) in wanted.Index())
+                for (int i = 0; i < wanted.Length; i++)
                 {
-                    await tx.ReadAheadAsync(entryKeys[i], entryKeys.Skip(i + 1), cancellationToken)
-                        .ConfigureAwait(false);
-                    IEnumerable<ReadOnlyMemory<byte>> following =
-                        wanted.Skip(i + 1).Select(next => (ReadOnlyMemory<byte>)next.Encoded);
-                    if (await _stored.GetAsync(tx, encoded, cancellationToken, following).ConfigureAwait(false)
-                        is { } entry)
+                    ArraySegment<byte[]> following = new(entryKeys, i + 1, entryKeys.Length - i - 1);
+                    if (await _stored.GetOpenedAsync(tx, entryKeys[i], following, cancellationToken)
+                        .ConfigureAwait(false) is { } entry)
                     {
-                        found[key] = _stored.Decode(_codec, encoded, entry.Value.Span);
+                        found[wanted[i].Key] = _stored.Decode(_codec, wanted[i].Encoded, entry.Value.Span);
                     }
                 }
 

@@ -10,6 +10,8 @@ namespace HarmonyDB.Requests;
 /// </remarks>
 internal static class TimeSlice
 {
+    private const int ShortBacklog = 20;
+
     // 100 µs: behind 100 such callers on two CPUs, other work waits for 5 ms.
     private static readonly long Length = Stopwatch.Frequency / 10_000;
 
@@ -36,8 +38,8 @@ internal static class TimeSlice
     /// <summary>Completes behind the work that waits for the pool.</summary>
     public static Task YieldAsync(CancellationToken cancellationToken)
     {
-        // Shorter while the pool has a backlog, which a peer's message must pass several times.
-        BeginNext(Length / 5);
+        // Shorter while the pool has a long backlog, which a peer's message must pass several times.
+        BeginNext(Math.Clamp(Length * ShortBacklog / (ThreadPool.PendingWorkItemCount + 1), Length / 5, Length));
 
         // Task.Yield would need the caller's context, and ForceYielding puts the caller first in this thread's queue.
         return Task.Factory.StartNew(

@@ -18,7 +18,7 @@ internal struct RecordCopier(PageForm form)
 
     public KeyValue Copy(scoped ReadOnlySpan<byte> key, scoped KeyRecord record, bool keyOnly = false)
     {
-        ReadOnlySpan<byte> value = record.Value;
+        ReadOnlySpan<byte> value = keyOnly ? [] : record.Value;
         int size = key.Length + value.Length;
         if (form == PageForm.Copies || keyOnly || size > MaxSlabBytes / 8)
         {
