@@ -27,6 +27,8 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
     // An entry takes one guard, and up to two more in a unique index.
     private int _maxWrites = 1000;
     private int _writes = 1000;
+    private bool _isBlind;
+    private Part? _changedPart;
 
     /// <summary>Halves all later steps, after one that was too large; false if it had a single key.</summary>
     public bool TryShrink() => (_maxWrites = _writes / 2) > 0;
@@ -73,13 +75,15 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
     /// <summary>Writes the keys of a part from one on, as many as suit a transaction.</summary>
     public async ValueTask<Step> StepAsync(Transaction tx, Part part, int first)
     {
-        _writes = Math.Clamp(tx.IsRetry ? _writes / ConflictDivisor : 2 * _writes, 1, _maxWrites);
+        // A blind step fails for any entry that has changed since the part was read, whatever its size.
+        _changedPart = tx.IsRetry ? part : _changedPart;
+        _writes = Math.Clamp(tx.IsRetry && !_isBlind ? _writes / ConflictDivisor : 2 * _writes, 1, _maxWrites);
         int wanted = isRepair ? Math.Max(MinCheckedKeys, _writes) : _writes;
         List<Candidate> next = part.Candidates.GetRange(first, Math.Min(wanted, part.Candidates.Count - first));
 
-        // Few entries have their keys before a first build. Those that writers have changed meanwhile cause a retry.
-        bool isBlind = !isRepair && !index.IsUnique && !tx.IsRetry;
-        if (!isBlind)
+        // Only the entries that writers have changed have their keys before a first build.
+        _isBlind = !isRepair && !index.IsUnique && !ReferenceEquals(part, _changedPart);
+        if (!_isBlind)
         {
             await ReadForAsync(tx, next).ConfigureAwait(false);
         }
@@ -89,7 +93,7 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
         {
             (byte[] indexKey, byte[] entryKey, long revision, long lease) = next[step.Keys];
             UniqueIndexException? duplicate = null;
-            if (isBlind)
+            if (_isBlind)
             {
                 tx.Reads.Add(entryKey, new KeyValue(entryKey, default, 0, revision, 0, lease));
                 tx.Write(indexKey, new BufferedWrite(KeyOf(entryKey), Lease: lease));
@@ -157,20 +161,28 @@ internal sealed class IndexFill(StoredCollection stored, IndexDefinition index, 
         }
     }
 
-    // Reads the index keys, and then the entries that lack theirs.
+    // Reads the index keys, then the entries that lack theirs, and then the keys of those that have changed.
     private async ValueTask ReadForAsync(Transaction tx, List<Candidate> candidates)
     {
         await tx.ReadAllAsync(candidates.ConvertAll(next => next.IndexKey), token).ConfigureAwait(false);
-        List<byte[]> lacking = [];
+        List<Candidate> lacking = [];
         foreach (Candidate next in candidates)
         {
             if (lacking.Count < _writes && !await ExistsAsync(tx, next.IndexKey, next.EntryKey).ConfigureAwait(false))
             {
-                lacking.Add(next.EntryKey);
+                lacking.Add(next);
             }
         }
 
-        await tx.ReadAllAsync(lacking, token).ConfigureAwait(false);
+        await tx.ReadAllAsync(lacking.ConvertAll(next => next.EntryKey), token).ConfigureAwait(false);
+        List<byte[]> changed = [];
+        foreach (Candidate next in lacking)
+        {
+            KeyValue? entry = await tx.PeekAsync(next.EntryKey, token).ConfigureAwait(false);
+            changed.AddRange(entry is null || entry.ModRevision == next.Revision ? [] : KeysOf(entry));
+        }
+
+        await tx.ReadAllAsync(changed, token).ConfigureAwait(false);
     }
 
     /// <summary>An index key, and the version of the entry that has it.</summary>

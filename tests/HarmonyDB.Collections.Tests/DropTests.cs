@@ -83,6 +83,8 @@ public sealed class DropTests : IAsyncLifetime
         Assert.False((await collections.Open(list).PeekFirstAsync()).Found);
         Assert.Empty(await collections.Open(list).RangeAsync().ToArrayAsync());
         Assert.Equal(0, await collections.Open(queue).CountAsync());
+        var inspector = new CollectionInspector(collections.Runner.Database);
+        Assert.Equal("kept", (await inspector.ListAsync().SingleAsync()).Name);
         await using var items = collections.Open(queue).ReceiveAsync(TimeSpan.FromHours(1)).GetAsyncEnumerator();
         ValueTask<bool> firstItem = items.MoveNextAsync();
         await collections.Open(queue).EnqueueAsync(-1);
@@ -182,7 +184,7 @@ public sealed class DropTests : IAsyncLifetime
     {
         var meter = MeteredDatabase.Of(_node.Connect(Route.Member));
         var collections = new HarmonyCollections(meter.Database, ByEmail);
-        await collections.Open(Users).SetAsync(1, new("1"));
+        await collections.Open(Users).SetAsync(1, new("1", new string('x', 2500)));
         int commits = 0;
         meter.BeforeTxn = _ => Task.FromResult(commits++);
 

@@ -186,6 +186,24 @@ public class IndexTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Build_AfterWritersHaveChangedEntriesAllOverItsPart_KeepsItsStepsLarge()
+    {
+        bool hasWritten = false;
+        int commits = await BuildAsync(3000, unique: false, async guards =>
+        {
+            for (int id = 0; guards.Count > 200 && !hasWritten && id < 3000; id += 50)
+            {
+                await Open(Index(user => user.Email)).SetAsync(id, new User($"u{id:d4}x"));
+            }
+
+            hasWritten |= guards.Count > 200;
+        });
+
+        // The descriptor twice, one conflict, and three steps.
+        Assert.Equal(2 + 1 + 3, commits);
+    }
+
+    [Fact]
     public async Task ThrowingSelector_IsNamed_AndTheEntryCanBeReplaced()
     {
         await Open(Index(user => user.City ?? "none")).SetAsync(1, new User("a"));

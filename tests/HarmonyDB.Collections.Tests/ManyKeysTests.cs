@@ -75,6 +75,23 @@ public sealed class ManyKeysTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task LongDifference_FitsATransaction_AndConflictsWithAnAddToTheOtherSet()
+    {
+        await Collections.Open(_left).AddManyAsync(Enumerable.Range(0, 2500));
+        await Collections.Open(_right).AddAsync(1);
+        List<int> counts = [];
+
+        await Collections.TransactAsync(async scope =>
+        {
+            counts.Add(await scope.Open(_left).ExceptAsync(_right).CountAsync());
+            await Concurrently(() => Collections.Open(_right).AddAsync(2499).AsTask());
+            await scope.Open(_users).SetAsync(0, new("a"));
+        });
+
+        Assert.Equal([2499, 2498], counts);
+    }
+
+    [Fact]
     public async Task SetMany_WithADuplicate_ChangesNothing_EvenIfTheBodyGoesOn()
     {
         HarmonyDictionary<int, User> users = Collections.Open(_users);

@@ -100,7 +100,6 @@ internal sealed class CollectionInspector
                 Value = descriptor.Value,
                 Indexes = descriptor.Indexes,
                 IsOrdered = descriptor.IsOrdered,
-                Problem = descriptor.Dropping ? "It is dropped, and its entries are being deleted." : null,
                 Count = await NumberAsync(tx, name, descriptor, cancellationToken).ConfigureAwait(false)
                     ?? await CountAsync(KeyRange.Of(keys.Entries)).ConfigureAwait(false),
                 Due = isQueue
@@ -262,23 +261,12 @@ internal sealed class CollectionInspector
 
     private Transaction BeginRead() => new(_reader, TransactionMode.ReadOnly);
 
-    private async Task<Descriptor?> DescriptorAsync(Transaction tx, string name, CancellationToken token)
-    {
-        var keys = new CollectionKeys(_root, name);
-        if (!CollectionDefinition.IsValidName(name)
-            || await tx.GetAsync(keys.Definition, token).ConfigureAwait(false) is not { } stored)
-        {
-            return null;
-        }
-
-        var descriptor = Descriptor.Parse(name, stored.Value.Span);
-        if (descriptor.Dropping)
-        {
-            tx.Hide(keys);
-        }
-
-        return descriptor;
-    }
+    private async Task<Descriptor?> DescriptorAsync(Transaction tx, string name, CancellationToken token) =>
+        CollectionDefinition.IsValidName(name)
+        && await tx.GetAsync(new CollectionKeys(_root, name).Definition, token).ConfigureAwait(false) is { } stored
+        && Descriptor.Parse(name, stored.Value.Span) is { Dropping: false } descriptor
+            ? descriptor
+            : null;
 
     // The value of a counter or a sequence; null for other kinds.
     private async Task<long?> NumberAsync(Transaction tx, string name, Descriptor descriptor, CancellationToken token)

@@ -89,18 +89,18 @@ internal sealed class RangeCursor
         return _next > 0 && ReferenceEquals(_page[_next - 1], returned) && _pages.TryGetTarget(_next - 1, out target);
     }
 
-    /// <summary>Reads and guards the stored key that the one just returned leads to; null if it is missing.</summary>
+    /// <summary>Reads the stored key that the one just returned leads to, without a guard; null if missing.</summary>
     public async ValueTask<KeyValue?> FollowAsync(KeyValue returned, byte[] target, CancellationToken token)
     {
         if (TryGetTarget(returned, out KeyValue? found))
         {
-            return _transaction.Guard(target, found);
+            return _transaction.Hides(target) ? null : found;
         }
 
         _transaction.ForgetBefore(target);
         IEnumerable<byte[]> following = _link is null ? [] : Following.Select(TargetOf);
         await _transaction.ReadAheadAsync(target, following, token, TakesAll).ConfigureAwait(false);
-        return await _transaction.GetStoredAsync(target, token).ConfigureAwait(false);
+        return await _transaction.PeekStoredAsync(target, token).ConfigureAwait(false);
     }
 
     /// <summary>The same object, unless the transaction has written that key since the scan began.</summary>

@@ -95,7 +95,7 @@ internal sealed class IndexScan(
         }
 
         IEnumerable<ReadOnlyMemory<byte>> following = cursor.Following.Select(other => other.Value);
-        return await cursor.FollowAsync(hint, key, token).ConfigureAwait(false) is { } entry
+        return tx.Guard(key, await cursor.FollowAsync(hint, key, token).ConfigureAwait(false)) is { } entry
             && !await stored.Keys.HasExpiredAsync(tx, entry, following, token).ConfigureAwait(false)
                 ? entry
                 : null;

@@ -44,12 +44,15 @@ internal static class SetScans
     {
         private const int FirstRunMembers = 32;
         private const int MaxRunMembers = 1024;
+        private const int MaxGuardedMisses = 32;
 
         private readonly WriteBuffer _writes = tx.Writes.Freeze();
         private RangeCursor _cursor = null!;
         private ReadOnlyMemory<byte>? _last;
         private int _runs;
         private int _leftInRun;
+        private long _misses;
+        private byte[] _lastMiss = [];
 
         public async ValueTask<ScanStep<ScannedEntry>> OpenAsync(ScannedEntry? last)
         {
@@ -118,8 +121,25 @@ internal static class SetScans
             byte[] key = probed.Keys.Entry(member.Span);
             KeyValue? other = _writes.Find(key) is { } write
                 ? write.View(key)
-                : await _cursor.FollowAsync(next, key, token).ConfigureAwait(false);
+                : Guard(key, await _cursor.FollowAsync(next, key, token).ConfigureAwait(false));
             return other is not null && _cursor.Current(other) is not null;
+        }
+
+        // Each member of a difference has a guard of its own. In a long one, a range guards what the other set lacks.
+        private KeyValue? Guard(byte[] key, KeyValue? found)
+        {
+            if (found is not null || wantsBoth || tx.Mode != TransactionMode.Guarded || ++_misses < MaxGuardedMisses)
+            {
+                return tx.Guard(key, found);
+            }
+
+            if (_misses == MaxGuardedMisses)
+            {
+                tx.Reads.Add(() => new KeyRange(key, [.. _lastMiss, 0]));
+            }
+
+            _lastMiss = key;
+            return null;
         }
     }
 }

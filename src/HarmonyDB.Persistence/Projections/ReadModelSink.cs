@@ -77,6 +77,12 @@ internal sealed class ReadModelSink(ReadModelProjection projection, ProjectionTe
             && !call.Token.IsCancellationRequested && Stopwatch.GetElapsedTime(started) < MaxBatchTime);
 
         await model.EndAsync().ConfigureAwait(false);
+        if (outbox.Transaction.IsOutdated)
+        {
+            // It has waited for the drop of a queue, which is no failure of an event.
+            return await HandleAsync(handler, events, call).ConfigureAwait(false);
+        }
+
         if (error is not null || isFull)
         {
             model.Rollback();

@@ -32,9 +32,14 @@ internal sealed class DropFinisher(LocalNode node)
             {
                 await FinishAllAsync(stopping).ConfigureAwait(false);
             }
-            catch (HarmonyException)
+            catch (Exception e) when (e is HarmonyException or ObjectDisposedException)
             {
                 // The node reports its own outages and damage. The drop is still stored, so the next search finds it.
+            }
+            catch (Exception e) when (!stopping.IsCancellationRequested)
+            {
+                node.Log.DropNotFinished(e);
+                await Task.Delay(SearchInterval, stopping).ConfigureAwait(false);
             }
         }
     }

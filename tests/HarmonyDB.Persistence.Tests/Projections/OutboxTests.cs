@@ -65,6 +65,29 @@ public class OutboxTests(ProjectionHost host) : IClassFixture<ProjectionHost>
     }
 
     [Fact]
+    public async Task Event_ThatMeetsADroppedQueue_WaitsForItsKeysToGo_AndDoesNotFail()
+    {
+        await _collections.Open(Mail).EnqueueAsync("old");
+        IHarmonyDb database = HarmonyDb.Connect(host.System);
+        byte[] definition = new CollectionKeys(CollectionKeys.Root, Name).Definition;
+        KeyValue stored = (await database.RangeAsync(new(definition))).KeyValues[0];
+        await database.PutAsync(
+            definition, (Descriptor.Parse(Name, stored.Value.Span) with { Dropping = true }).ToBytes());
+        await _plugins.WriteAsync("a", 1, "new");
+
+        // Its own exception would park the event.
+        await RunToEndAsync(Sender(1, async (e, mail) =>
+        {
+            if (await Record.ExceptionAsync(() => SendAsync(e, mail)) is not null)
+            {
+                throw new FormatException();
+            }
+        }));
+
+        Assert.Equal(["new"], await ItemsAsync(_collections, Mail));
+    }
+
+    [Fact]
     public async Task TwoVersions_ThatRace_SendEachEventOnce_AlsoThoseThatOneIgnores()
     {
         var gate = new Gate();

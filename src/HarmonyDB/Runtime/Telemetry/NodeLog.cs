@@ -360,6 +360,12 @@ internal sealed partial class NodeLog
         EventId = 73, Level = LogLevel.Warning, Message = "Cannot delete old backups in {Directory}: {Reason}")]
     public partial void BackupNotDeleted(string directory, string reason);
 
+    [LoggerMessage(
+        EventId = 74,
+        Level = LogLevel.Error,
+        Message = "The keys of a dropped collection or index could not be deleted. It is retried in a minute.")]
+    public partial void DropNotFinished(Exception failure);
+
     [LoggerMessage(EventId = 11, Level = LogLevel.Information, Message = "{Role} in term {Term}, leader is {Leader}.")]
     private partial void LeaderKnown(Role role, Term term, string leader);
 
