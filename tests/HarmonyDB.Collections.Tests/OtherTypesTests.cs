@@ -155,6 +155,19 @@ public class OtherTypesTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Counter_IsFoldedAfter32Adds()
+    {
+        var counter = new CounterDefinition(NewName());
+        for (int i = 0; i < 32; i++)
+        {
+            await _collections.Open(counter).AddAsync();
+        }
+
+        await Poll.UntilAsync("they are folded", async () => (await shared.KeysAsync(counter.Name, "e/")).Count <= 16);
+        Assert.Equal(32, await _collections.Open(counter).GetAsync());
+    }
+
+    [Fact]
     public async Task Counter_AddsNeverConflict_AndAreFolded()
     {
         var counter = new CounterDefinition(NewName());

@@ -133,7 +133,10 @@ public sealed class FailoverTests
     public async Task Overload_DelaysWritesAndRecoveries_AndStopsNoActor(bool isConnected)
     {
         await using var nodes = new TestNodes { IsConnected = isConnected };
-        var plugins = new Plugins(await nodes.StartLocalAsync("limits.max-pending-requests = 32"));
+
+        // A lone voter's reads would never wait, and so never be rejected.
+        ActorSystem[] systems = await nodes.StartClusterAsync("limits.max-pending-requests = 32");
+        var plugins = new Plugins(isConnected ? systems[^1] : systems[0]);
         using var retries = new Measurements(plugins.JournalId);
         IActorRef[] actors = [.. Enumerable.Range(0, 500).Select(i => plugins.Start($"a{i}"))];
         await Task.WhenAll(actors.Select(actor => actor.StateAsync()));

@@ -12,6 +12,7 @@ internal sealed class StoredCollection(
     private readonly Lock _sweeping = new();
     private volatile Parsed? _parsed;
     private (long Revision, Task Run)? _sweep;
+    private long _adds;
 
     public string Name => definition.Name;
 
@@ -210,6 +211,12 @@ internal sealed class StoredCollection(
             + "again. If this lasts, BuildIndexAsync names the cause.";
         return new(Name, null, problem) { EndsWithRebuild = true };
     }
+
+    /// <summary>Counts an add to a counter, and returns how many this program has made since its last fold.</summary>
+    public long CountAdd() => Interlocked.Increment(ref _adds);
+
+    /// <summary>Begins that count again if it has reached a number, and returns whether it had.</summary>
+    public bool TryTakeAdds(int count) => Volatile.Read(ref _adds) >= count && Interlocked.Exchange(ref _adds, 0) > 0;
 
     /// <summary>Encodes a key under which a write may add an entry.</summary>
     public byte[] EncodeNewKey(object key)

@@ -14,9 +14,9 @@ public sealed class CounterDefinition(string name)
 /// <remarks>Thread-safe. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
 public sealed class HarmonyCounter
 {
-    // Each add is a key of its own. About every so many, they are folded into the state key. A read
-    // adds up those that are left.
+    // Each add is a key of its own, and a read adds them up. So a program folds them into the state key after so many.
     private const int FoldDeltas = 32;
+    private const int AddsPerFoldByChance = 256;
     private const int MaxFoldDeltas = 2048;
     private const int MaxBatchAdds = 4096;
 
@@ -58,7 +58,9 @@ public sealed class HarmonyCounter
         cancellationToken);
 
     /// <summary>Moves deltas into the state key. It conflicts only with another fold.</summary>
-    internal async ValueTask<int> FoldAsync(Transaction tx)
+    internal ValueTask<int> FoldAsync(Transaction tx) => FoldAsync(tx, minDeltas: 1);
+
+    private async ValueTask<int> FoldAsync(Transaction tx, int minDeltas)
     {
         // It stands in no line, where adds would have to wait for it.
         await _stored.OpenAsync(tx, null, default).ConfigureAwait(false);
@@ -72,7 +74,7 @@ public sealed class HarmonyCounter
         }
 
         // After a conflict, another fold has usually done the work.
-        if (folded.Count < (tx.IsRetry ? FoldDeltas : 1))
+        if (folded.Count < (tx.IsRetry ? FoldDeltas : minDeltas))
         {
             return 0;
         }
@@ -103,10 +105,17 @@ public sealed class HarmonyCounter
         tx.Put(_stored.Keys.Entry(KeyEncoding.Encode(Guid.CreateVersion7())), StateCodec.Encode(amount));
         tx.ContendFor(_stored.Keys.State, _stored.Keys.Lines);
 
-        // By chance and not by count, so that processes that add only a few times also fold.
-        if (Random.Shared.Next(FoldDeltas) == 0)
+        // Also by chance, so that processes that add only a few times fold too.
+        bool isChosen = Random.Shared.Next(AddsPerFoldByChance) == 0;
+        if (_stored.CountAdd() >= FoldDeltas || isChosen)
         {
-            tx.Committed += () => _ = Task.Run(() => FoldInBackgroundAsync(runner), CancellationToken.None);
+            tx.Committed += () =>
+            {
+                if (_stored.TryTakeAdds(FoldDeltas) || isChosen)
+                {
+                    _ = Task.Run(() => FoldInBackgroundAsync(runner), CancellationToken.None);
+                }
+            };
         }
 
         return true;
@@ -120,7 +129,7 @@ public sealed class HarmonyCounter
             int folded;
             do
             {
-                folded = await runner.RunAsync(FoldAsync, default).ConfigureAwait(false);
+                folded = await runner.RunAsync(tx => FoldAsync(tx, FoldDeltas / 2), default).ConfigureAwait(false);
             }
             while (folded == MaxFoldDeltas);
         }
