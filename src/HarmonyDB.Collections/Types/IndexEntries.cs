@@ -16,11 +16,10 @@ internal static class IndexEntries
         this StoredCollection stored, IndexDefinition index, ReadOnlySpan<byte> key, EntryValue value)
     {
         byte[] prefix = stored.PrefixOf(index);
-        byte[][] values = value.ValuesIn(index, stored, key);
-        byte[][] keys = new byte[values.Length][];
+        byte[][] keys = value.ValuesIn(index, stored, key);
         for (int i = 0; i < keys.Length; i++)
         {
-            keys[i] = [.. prefix, .. values[i], .. index.IsUnique ? [] : key];
+            keys[i] = [.. prefix, .. keys[i], .. index.IsUnique ? [] : key];
         }
 
         return keys;
