@@ -31,7 +31,7 @@ internal static class EntryScans
         CancellationToken token,
         KeyDemand? demand = null)
     {
-        // Whoever asks for one value of an index usually takes all its entries.
+        // A caller that asks for one value of an index usually takes all its entries.
         demand ??= index is not null && bounds is { IsOneValue: true, Limit: null }
             ? KeyDemand.UpTo(null) with { FirstKeys = RangePages.MaxPageKeys }
             : KeyDemand.UpTo(bounds.Limit);
